@@ -13,10 +13,13 @@ import { addedRecords, type Advanced } from './advance.ts';
 import type { Survivors } from './bases.ts';
 import type { SurvivingDatabase } from './database.ts';
 import { comparePositions, partitionPoint, readRecord } from './found-record.ts';
+import { checkLineage } from './lineage.ts';
 import type { AffectedKey, Doubt, Loss, SourceCount } from './losses.ts';
+import type { SurvivingWal } from './merged-wal.ts';
 import { ignoreDamage } from './page-scan.ts';
 import type { Remains } from './remains.ts';
 import type { Salvaged } from './salvage.ts';
+import { writeIn } from './shared-history.ts';
 
 export interface Account {
   sources: SourceCount[];
@@ -39,9 +42,10 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
     damage ? `${name} is damaged: ${damage.message}` : [],
   );
   const forced = evidence.wals.filter(({ wal }) => (base.point?.index ?? Infinity) < wal.lastForcedIndex);
+  const lineage = await checkLineage(result, evidence);
   return {
     sources: await countSources(result, evidence),
-    losses: [...remains.losses, ...inBase, ...result.losses, ...atEnd],
+    losses: [...remains.losses, ...inBase, ...result.losses, ...atEnd, ...lineage.losses],
     *affectedKeys() {
       let isIncomplete = inBase.length > 0 || salvaged?.isOpenEnded === true;
       for (const key of salvaged ? doubtfulKeys(salvaged) : []) {
@@ -59,6 +63,7 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
       ...damage,
       ...remains.warnings,
       ...result.warnings,
+      ...lineage.warnings,
       ...forced.map(
         ({ wal }) =>
           `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`,
@@ -127,16 +132,15 @@ function lossesAtEnd(result: Result, evidence: Evidence): Loss[] {
 /** Returns the reason why the inputs may end too early, if there is one. */
 function endOfInputs(result: Result, survivors: Survivors): string | undefined {
   const { wal, wals, databases } = survivors;
-  const intact = wals.filter(({ endLoss }) => endLoss === undefined).map((one) => one.wal.lastIndex);
-  for (const {
-    path,
-    endLoss,
-    wal: { lastIndex },
-  } of wals) {
-    // Entries that only one of three members had were not acknowledged.
-    const isCovered =
-      intact.some((last) => last > lastIndex) || intact.filter((last) => last === lastIndex).length > 1;
-    if (endLoss !== undefined && !isCovered) return `${path} ${endLoss}`;
+  const memberOf = (one: SurvivingWal): bigint | undefined => one.wal.reader.metadata?.nodeId;
+  for (const damaged of wals.filter(({ endLoss }) => endLoss !== undefined)) {
+    const { lastIndex } = damaged.wal;
+    const intact = wals.filter((one) => one.endLoss === undefined && one.wal.lastIndex >= lastIndex);
+    const isContinued = intact.some(
+      (one) => memberOf(one) === memberOf(damaged) && one.wal.lastIndex > lastIndex,
+    );
+    // Entries that only one of three members had were not acknowledged. One other member may have been behind.
+    if (!isContinued && new Set(intact.map(memberOf)).size < 2) return `${damaged.path} ${damaged.endLoss}`;
   }
   if (reachesEndOfWal(result, survivors)) return undefined;
   const withRoot = databases.find(({ isRootLost }) => isRootLost);
@@ -248,7 +252,7 @@ function* distinct(...lists: Array<Iterable<AffectedKey>>): Generator<AffectedKe
 
 function countWrites(entries: Iterable<WalEntry>): number {
   let count = 0;
-  for (const entry of entries) if (writeOf(requestIn(entry))) count++;
+  for (const entry of entries) if (writeIn(entry)) count++;
   return count;
 }
 

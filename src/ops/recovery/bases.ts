@@ -17,6 +17,7 @@ import type { Loss } from './losses.ts';
 import type { AppliedPoint, MergedWal, SurvivingWal } from './merged-wal.ts';
 import { ignoreDamage } from './page-scan.ts';
 import { differentHistories } from './record-set.ts';
+import { landmarksOf, leadsTo } from './shared-history.ts';
 import type { StateTree } from './tree.ts';
 
 export type RecoveryBaseKind = BaseKind | 'backup' | 'salvaged records';
@@ -76,7 +77,7 @@ export function listCandidates(survivors: Survivors): BaseCandidate[] {
 
 function candidateOf(database: SurvivingDatabase, tree: StateTree, survivors: Survivors): BaseCandidate {
   const { revision, compactRevision, schema } = tree;
-  const isRestoredFrom = isRestoreSource(database, schema, survivors);
+  const isRestoredFrom = isRestoreSource(database, tree, survivors);
   const point = isRestoredFrom ? { index: 0, term: undefined } : { index: tree.index!, term: schema.term };
   const state = { point, revision, compactRevision };
   const open = async (): Promise<RecoveryBase | undefined> => {
@@ -199,19 +200,17 @@ async function compareRecords(
 /** Returns whether the WAL's member was restored and has lost its database, and this backup is from before that. */
 function isRestoreSource(
   { member }: SurvivingDatabase,
-  schema: SchemaState,
+  { source, schema, revision }: StateTree,
   { databases, wals, wal }: Survivors,
 ): boolean {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
-  const [first] = wals;
-  if (
-    member ||
-    !first?.wal.isRestored ||
-    first.wal.firstIndex !== 1 ||
-    databases.some((one) => one.member && one.live)
-  )
-    return false;
-  return isForeignWal({ schema, wal: first.wal }) || point.index > wal.lastIndex || wal.contradicts(point);
+  const restored = wals.find((one) => one.wal.isRestored && one.wal.firstIndex === 1)?.wal;
+  if (member || !restored || databases.some((one) => one.member && one.live)) return false;
+  if (isForeignWal({ schema, wal: restored }) || point.index > wal.lastIndex || wal.contradicts(point))
+    return true;
+  // The restored cluster may have reached the same index in the same term.
+  const landmarks = landmarksOf(new BoltView(source), revision);
+  return landmarks.length > 0 && !wals.some((one) => leadsTo(one.wal, landmarks, point));
 }
 
 /** Returns the backup as `snapshot restore` leaves it before the first entry. */

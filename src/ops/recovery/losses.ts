@@ -10,8 +10,9 @@ export interface Loss {
    * - `uncommitted`: writes that are not known to be committed were skipped.
    * - `values`: a value may be wrong, and it is unknown which one.
    * - `bucket`: leases, users or roles are lost or old.
+   * - `history`: an input may be from the other side of a restore or an offline edit.
    */
-  kind: 'revisions' | 'compacted-keys' | 'later-writes' | 'uncommitted' | 'values' | 'bucket';
+  kind: 'revisions' | 'compacted-keys' | 'later-writes' | 'uncommitted' | 'values' | 'bucket' | 'history';
   message: string;
   revisions?: readonly RevisionRange[];
 }

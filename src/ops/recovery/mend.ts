@@ -75,6 +75,7 @@ export async function mend(job: MendJob): Promise<Mended> {
   const firstHole = (unknown[0] ?? lost[0])?.first ?? Infinity;
   const isProvenLive = proofOfLife(job);
   const hasSurvived = (record: FoundRecord): boolean => set.hasSurvived(record, job.compactRevision);
+  const isKept = (record: FoundRecord): boolean => hasSurvived(record) && !set.isCompacted(record);
   let compactRevision = Math.max(job.compactRevision, lost.at(-1)?.last ?? -1);
   let contradictedRevision = 0;
 
@@ -95,6 +96,10 @@ export async function mend(job: MendJob): Promise<Mended> {
       return;
     }
     if (isOld && !isProvenLive(record) && record.doubt !== 'page-scan') record.doubt ??= 'may-be-deleted';
+    // A compaction deletes the records of a key from the oldest, so those that it has left are consecutive.
+    const isSuccessor = isOld && id !== -1 && [record, newest[id]!].every(isKept);
+    if (isSuccessor && !followsHistory(view, keys, id))
+      [record.doubt, contradictedRevision] = ['history', record.main];
     if (!isOld && !followsHistory(view, keys, id)) {
       compactRevision = Math.max(compactRevision, record.main);
       if (record.main < firstHole && !view.isEmpty)

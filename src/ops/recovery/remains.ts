@@ -3,12 +3,13 @@ import { basename, join } from 'node:path';
 import { BadSectors } from '../../bytes/bad-sectors.ts';
 import { isFile, isThere, listNames } from '../../bytes/directory.ts';
 import { plural } from '../../bytes/humanize.ts';
+import { ascending } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { fingerprintOf } from '../../check/fingerprint.ts';
 import { scanWal } from '../../check/log-reading.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { openFile } from '../../bytes/source.ts';
-import { type Finding, RefusedError } from '../../errors.ts';
+import { type Finding, RefusedError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
@@ -22,6 +23,8 @@ import { assertStopped, runningMember } from '../stopped.ts';
 import { SurvivingDatabase } from './database.ts';
 import type { Loss } from './losses.ts';
 import type { SurvivingWal } from './merged-wal.ts';
+import { differentHistories } from './record-set.ts';
+import { compareWals } from './shared-history.ts';
 
 /** Bytes after the last record that must be readable to show that no record follows. */
 const END_PROBE_BYTES = 8192;
@@ -42,8 +45,11 @@ export class Remains implements Disposable {
   static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<Remains> {
     const remains = new Remains();
     try {
-      for (const input of inputs) await remains.#add(input, pacer);
+      // Ties are decided by name, so that the order of the arguments does not change the result.
+      for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name)))
+        await remains.#add(input, pacer);
       assertOneCluster(remains.wals);
+      assertOneLog(remains.wals);
       return remains;
     } catch (error) {
       remains[Symbol.dispose]();
@@ -90,6 +96,10 @@ export class Remains implements Disposable {
     const files = input.walFiles;
     const { walDir, memberDir, database } = files;
     if (database !== undefined && input.isLocked()) throw runningMember(database);
+    if (memberDir !== undefined && input.walDir !== undefined && this.databases.some(({ member }) => member))
+      throw new UsageError('usage', `${walDir} cannot be the WAL of several data directories`, {
+        hint: 'pass each WAL directory as an argument',
+      });
     const fingerprint = fingerprintOf(files);
     this.#fingerprints.push({ name, isUnchanged: () => fingerprintOf(files) === fingerprint });
     const segments = isThere(walDir) ? listSegments(walDir).segments : [];
@@ -163,4 +173,11 @@ function assertOneCluster(wals: readonly SurvivingWal[]): void {
   throw new RefusedError('agreement.cluster', `${a} and ${b} belong to different clusters`, {
     hint: 'pass the files of one cluster only',
   });
+}
+
+function assertOneLog(wals: readonly SurvivingWal[]): void {
+  for (const [i, { path, wal }] of wals.entries()) {
+    const other = wals.slice(i + 1).find((one) => compareWals(wal, one.wal) === 'different');
+    if (other) throw differentHistories(path, other.path);
+  }
 }

@@ -1,0 +1,143 @@
+/**
+ * Tests for whether two inputs share their history. A restore can keep the ids of the cluster and its members, and it
+ * uses indexes, terms and revisions again, so only the content of records and entries is evidence.
+ */
+import { compareBytes } from '../../bytes/order.ts';
+import type { StoredChange } from '../../check/agreement/revisions.ts';
+import { canProduce, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
+import type { RequestOp } from '../../format/proto/rpcpb.ts';
+import type { BackendView, Pair } from '../../store/backend/backend.ts';
+import type { EffectiveWal, Stretch, WalEntry } from '../../store/effective-wal.ts';
+import { encodeRevision, REVISION_SIZE } from '../../store/mvcc/record.ts';
+import { ignoreDamage } from './page-scan.ts';
+
+export type Relation = 'same' | 'different' | 'unknown';
+
+/** Number of entries that are compared at the end of an overlap. After a fork, all requests have different ids. */
+const COMPARED_ENTRIES = 100;
+/** Number of entries that a backward search reads at once. */
+const SEARCHED_ENTRIES = 1000;
+/** Number of revisions in which the last put is searched. */
+const SEARCHED_REVISIONS = 100;
+
+/** Compares two WALs where they overlap. In one raft log, an index and a term identify an entry. */
+export function compareWals(a: EffectiveWal, b: EffectiveWal): Relation {
+  const relations = a.stretches().flatMap((x) => b.stretches().map((y) => compareStretches(x, y)));
+  return relations.includes('different') ? 'different' : relations.includes('same') ? 'same' : 'unknown';
+}
+
+function compareStretches(a: Stretch, b: Stretch): Relation {
+  const first = Math.max(a.firstIndex, b.firstIndex);
+  let last = Math.min(a.lastIndex, b.lastIndex);
+  // Segments that were passed one by one follow each other exactly.
+  if (last < first) return last + 1 === first ? 'same' : 'unknown';
+  for (; last >= first && a.termAt(last) !== b.termAt(last); last--)
+    if (last <= Math.min(a.commit, b.commit)) return 'different';
+  const range = { after: Math.max(first - 1, last - COMPARED_ENTRIES), upTo: last };
+  const others = b.entries(range);
+  let relation: Relation = 'unknown';
+  for (const { type, data } of a.entries(range)) {
+    if (compareBytes(data, (others.next().value as WalEntry).data) !== 0) return 'different';
+    // Membership changes and empty entries are equal in all clusters with the same configuration.
+    if (type === ENTRY_TYPE.normal && data.length > 0) relation = 'same';
+  }
+  return relation;
+}
+
+/** Returns copies of the records of one revision, or undefined if they are unreadable. */
+export function rowsAt(rows: BackendView, revision: number): Pair[] | undefined {
+  const range = { from: encodeRevision(revision, 0), to: encodeRevision(revision + 1, 0) };
+  try {
+    return Array.from(rows.scan('key', range), ({ key, value }) => ({
+      key: Uint8Array.from(key),
+      value: new Uint8Array(value),
+    }));
+  } catch (error) {
+    return ignoreDamage(error);
+  }
+}
+
+/** Compares the records of one revision. A compaction or damage may have removed some of them on either side. */
+export function compareRows(a: readonly Pair[], b: readonly Pair[]): Relation {
+  const positionOf = ({ key }: Pair): string => key.subarray(0, REVISION_SIZE).join();
+  const others = new Map(b.map((row) => [positionOf(row), row.value]));
+  const shared = a.filter((row) => others.has(positionOf(row)));
+  if (shared.length === 0) return 'unknown';
+  return shared.every((row) => compareBytes(row.value, others.get(positionOf(row))!) === 0)
+    ? 'same'
+    : 'different';
+}
+
+/**
+ * Returns the revisions that identify a state: the last one, and the last one with a put, because many entries can
+ * have written a tombstone. The list is empty if the last revision is compacted or unreadable.
+ */
+export function landmarksOf(rows: BackendView, revision: number): Pair[][] {
+  const last = rowsAt(rows, revision) ?? [];
+  if (last.length === 0) return [];
+  for (let at = revision; at > Math.max(1, revision - SEARCHED_REVISIONS); at--) {
+    const found = rowsAt(rows, at) ?? [];
+    if (found.some(({ key }) => key.length === REVISION_SIZE))
+      return at === revision ? [last] : [last, found];
+  }
+  return [last];
+}
+
+/**
+ * Returns whether a WAL leads to a state: it holds the state's last entry, and has written its landmarks by then. A WAL
+ * that begins exactly after the state also counts.
+ */
+export function leadsTo(
+  wal: EffectiveWal,
+  landmarks: readonly Pair[][],
+  { index, term }: { index: number | undefined; term: number | undefined },
+): boolean {
+  const stretches = wal.stretches();
+  if (index !== undefined) {
+    if (stretches.some(({ firstIndex }) => firstIndex === index + 1)) return true;
+    const terms = stretches.flatMap((stretch) => stretch.termAt(index) ?? []);
+    if (!terms.some((one) => one === (term ?? one))) return false;
+  }
+  const isWritten = (rows: Pair[]): boolean =>
+    stretches.toReversed().some((stretch) => {
+      const last = Math.min(index ?? Infinity, stretch.lastIndex);
+      for (let upTo = last; upTo >= stretch.firstIndex; upTo -= SEARCHED_ENTRIES)
+        if (hasWritten(stretch.entries({ after: upTo - SEARCHED_ENTRIES, upTo }), rows)) return true;
+      return false;
+    });
+  return landmarks.length > 0 && landmarks.every(isWritten);
+}
+
+/** Returns whether one of the entries can have written the records of a revision. */
+export function hasWritten(entries: Iterable<WalEntry>, rows: readonly Pair[]): boolean {
+  const changes = changesOf(rows) ?? [];
+  for (const entry of entries) {
+    const op = writeIn(entry);
+    if (op && canProduce(op, changes, 'exact')) return true;
+  }
+  return false;
+}
+
+/** Returns the operation of an entry that can change keys. An entry that does not decode has none. */
+export function writeIn(entry: WalEntry): RequestOp | undefined {
+  try {
+    return writeOf(v3RequestOf(entry));
+  } catch (error) {
+    return ignoreDamage(error);
+  }
+}
+
+function changesOf(rows: readonly Pair[]): StoredChange[] | undefined {
+  try {
+    return rows.map((row) => {
+      const { key, value, lease } = keyValue.decode(row.value);
+      const bytes = Buffer.concat([key, value]);
+      const offsets = { keyStart: 0, keyEnd: key.length, valueStart: key.length, valueEnd: bytes.length };
+      return { ...offsets, bytes, lease, isTombstone: row.key.length > REVISION_SIZE };
+    });
+  } catch (error) {
+    return ignoreDamage(error);
+  }
+}

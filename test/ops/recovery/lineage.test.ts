@@ -1,0 +1,170 @@
+/** Inputs from two histories with the same ids, and inputs that cannot prove that they share one. */
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { plainContext } from '../../../src/ops/context.ts';
+import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
+import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
+import { filesIn } from '../../check/directories.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
+import { put, remove } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
+import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { compact, puts } from '../../support/workloads.ts';
+
+/** Makes the plan in both orders of the inputs. */
+async function plan(...inputs: string[]): Promise<RecoverReport> {
+  const report = await recover(inputs, {}, plainContext());
+  const reversed = await recover(inputs.toReversed(), {}, plainContext());
+  assert.deepEqual({ ...reversed, paths: inputs, tookMs: report.tookMs }, report);
+  return report;
+}
+
+async function assertDoubted(pattern: RegExp, ...inputs: string[]): Promise<void> {
+  const { losses } = await plan(...inputs);
+  assert.match(
+    losses.flatMap(({ kind, message }) => (kind === 'history' ? message : [])).join('\n'),
+    pattern,
+  );
+}
+
+async function assertProven(...inputs: string[]): Promise<void> {
+  const { isComplete, losses, warnings } = await plan(...inputs);
+  assert.deepEqual({ isComplete, losses, warnings }, { isComplete: true, losses: [], warnings: [] });
+}
+
+const writes = (value: string, count: number): Request[] =>
+  Array.from({ length: count }, (_, i) => put(`fork${i % 5}`, `${value}${i}`));
+
+/** Returns a member at revision 11 + `count`. Its last `count` writes are its own. */
+async function branch(t: TestContext, value: string, count: number): Promise<SimulatedMember> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(10), ...writes(value, count));
+  return member;
+}
+
+function fileOf(t: TestContext, bytes: Uint8Array): string {
+  const path = join(scratch(t), 'backup.db');
+  writeFileSync(path, bytes);
+  return path;
+}
+
+const backupOf = async (t: TestContext, member: SimulatedMember): Promise<string> =>
+  fileOf(t, sealed(await member.commit()));
+
+const walOf = async (member: SimulatedMember, firstIndex = 1): Promise<string> =>
+  walPath(await member.directory({ firstIndex }));
+
+test('refuses WALs that hold different entries at one index and term', async (t) => {
+  const inputs = [await walOf(await branch(t, 'a', 3)), await walOf(await branch(t, 'b', 9))];
+  await assert.rejects(plan(...inputs), { code: 'agreement.cluster' });
+});
+
+test('accepts WALs that overlap, and segments that are passed one by one', async (t) => {
+  const member = await branch(t, 'a', 20);
+  await assertProven(walPath(await member.directory({ lastIndex: 20 })), await walOf(member, 15));
+  const segments = filesIn(walPath(await member.directory({ cuts: [10, 20] }))).paths;
+  const { revision, losses } = await plan(...segments);
+  assert.deepEqual([revision, losses.filter(({ kind }) => kind === 'history')], [31, []]);
+});
+
+test('applies a WAL to a compacted backup without doubt only if it wrote the last revision', async (t) => {
+  const [own, other] = [await branch(t, 'a', 10), await branch(t, 'b', 10)];
+  for (const member of [own, other]) member.apply(compact(member.revision));
+  const backup = await backupOf(t, own);
+  for (const member of [own, other]) member.apply(...puts(3));
+  await assertProven(backup, await walOf(own, 15));
+  await assertDoubted(/may mix two histories/, backup, await walOf(other, 15));
+});
+
+test('does not take a deletion alone as proof', async (t) => {
+  const [own, other] = [await branch(t, 'a', 10), await branch(t, 'b', 10)];
+  for (const member of [own, other]) member.apply(remove('k0'), compact(member.revision + 1));
+  const backup = await backupOf(t, own);
+  for (const member of [own, other]) member.apply(...puts(3));
+  await assertProven(backup, await walOf(own, 15));
+  await assertDoubted(/may mix two histories/, backup, await walOf(other, 15));
+});
+
+test('does not dismiss a backup of another history as damaged', async (t) => {
+  const backup = await backupOf(t, await branch(t, 'a', 5));
+  await assertDoubted(/backup.db differs/, backup, await walOf(await branch(t, 'b', 20)));
+});
+
+test('does not drop a member in favor of a backup of another history', async (t) => {
+  const [own, other] = [await branch(t, 'a', 3), await branch(t, 'b', 20)];
+  own.apply(put('fork0', 'last'));
+  other.apply(compact(other.revision));
+  await assertDoubted(/may hold later writes/, await own.directory(), await backupOf(t, other));
+});
+
+test('accepts a stale directory beside a later backup', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const database = await member.commit();
+  member.apply(...puts(2));
+  const stale = [await member.directory(), await member.directory({ database })];
+  member.apply(...puts(5));
+  for (const dataDir of stale) await assertProven(dataDir, await backupOf(t, member));
+});
+
+test('names an old backup whose history was compacted away', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const backup = await backupOf(t, member);
+  member.apply(...writes('b', 20), compact(30));
+  await assertProven(await member.directory(), backup);
+  const { isComplete, warnings } = await plan(await member.directory({ firstIndex: 25 }), backup);
+  assert.ok(isComplete);
+  assert.deepEqual(warnings, [`not used, and not provably from the same history as the result: ${backup}`]);
+});
+
+test('compares every backup with the result', async (t) => {
+  const member = await branch(t, 'a', 10);
+  const backups = [await backupOf(t, member), await backupOf(t, member)];
+  await assertDoubted(
+    /differs/,
+    await member.directory(),
+    ...backups,
+    await backupOf(t, await branch(t, 'b', 3)),
+  );
+});
+
+test('reports a backup of another history that fills a hole', async (t) => {
+  const start = async (value: string, count: number): Promise<SimulatedMember> => {
+    const member = await SimulatedMember.start(t);
+    member.apply(...puts(200), ...writes(value.repeat(500), count));
+    return member;
+  };
+  const database = await (await start('a', 60)).commit();
+  const { page } = mapDatabase(database).records.find(({ main }) => main === 202)!;
+  const damaged = fileOf(t, database.fill(0, page * 4096, (page + 1) * 4096));
+  await assertDoubted(/differs/, damaged, await backupOf(t, await start('b', 30)));
+});
+
+test('does not undo the edit of a backup without a loss', async (t) => {
+  const member = await branch(t, 'a', 10);
+  const [file, output] = [await backupOf(t, member), join(scratch(t), 'edited.db')];
+  const changes = { deletePrefixes: [Buffer.from('k')] };
+  await editDatabase({ file, output }, { changes, isDryRun: false, timeoutMs: 1000 }, plainContext());
+  assert.equal((await plan(output, await member.directory())).isComplete, false);
+  member.apply(...puts(3));
+  await assertDoubted(/edited.db differs/, output, await walOf(member));
+});
+
+test('does not count a second copy of one WAL as a second member', async (t) => {
+  const member = await branch(t, 'a', 10);
+  const cut = await member.directory({ cuts: [20] });
+  const segment = filesIn(walPath(cut)).paths.toSorted().at(-1)!;
+  truncateSync(segment, readFileSync(segment).indexOf('a9'));
+  rmSync(join(cut, 'member', 'snap', 'db'));
+  const copies = [await member.directory({ lastIndex: 21 }), await member.directory({ lastIndex: 21 })];
+  const { losses } = await plan(cut, ...copies.map(walPath));
+  assert.match(losses.map(({ message }) => message).join(), /is truncated/);
+});
+
+test('refuses one separate WAL for several data directories', async (t) => {
+  const member = await branch(t, 'a', 1);
+  const inputs = [await member.directory(), await member.directory()];
+  await assert.rejects(recover(inputs, { walDir: await walOf(member) }, plainContext()), { code: 'usage' });
+});

@@ -1,0 +1,105 @@
+/** Damage that only the history shows, gaps in the WAL, and archives as inputs. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { latin1 } from '../../../src/bytes/order.ts';
+import { plainContext } from '../../../src/ops/context.ts';
+import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
+import { filesIn } from '../../check/directories.ts';
+import { put, remove } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
+import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { compact, puts, swap } from '../../support/workloads.ts';
+
+const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, plainContext());
+
+function fileOf(t: TestContext, name: string, bytes: Uint8Array): string {
+  const path = join(scratch(t), name);
+  writeFileSync(path, bytes);
+  return path;
+}
+
+test('reports a key that survived a compaction twice', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('first', 'a'), put('other', 'b'), ...puts(3), compact(5));
+  const database = Buffer.from(
+    (await member.commit()).toString('latin1').replaceAll('other', 'first'),
+    'latin1',
+  );
+  const { losses } = await plan(fileOf(t, 'db', database));
+  assert.match(losses[0]!.message, /revision 3 contradicts the history/);
+});
+
+test('names the keys of the entries behind a gap', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const database = await member.commit();
+  member.apply(
+    put('before', 'v'),
+    put('gap', 'v'),
+    put('behind', 'v'),
+    swap('swapped', 'v', 0),
+    remove('a', 'c'),
+  );
+  const dataDir = await member.directory({ database, cuts: [4, 5] });
+  rmSync(filesIn(walPath(dataDir)).paths.toSorted()[1]!);
+  const { revision, affected } = await plan(dataDir);
+  const named = affected.flatMap(({ examples }) =>
+    examples.map(({ key, doubt }) => `${latin1(key)} ${doubt}`),
+  );
+  assert.deepEqual([revision, named], [2, ['behind not-applied', 'swapped not-applied', 'a not-applied']]);
+});
+
+const tarOf = (folder: string, ...names: string[]): Buffer =>
+  execFileSync('tar', ['-cf', '-', '-C', folder, ...names]);
+
+/** Returns a member whose last five writes are only in the second segment, and an older backup. */
+async function archived(t: TestContext): Promise<{ dataDir: string; backup: Uint8Array }> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(10));
+  const database = await member.commit();
+  member.apply(...puts(5));
+  return {
+    dataDir: await member.directory({ database, firstIndex: 5, cuts: [13] }),
+    backup: sealed(database),
+  };
+}
+
+test('combines archives, and names them in the report', async (t) => {
+  const { dataDir, backup } = await archived(t);
+  const gz = fileOf(t, 'backup.db.gz', gzipSync(backup));
+  rmSync(databasePath(dataDir));
+  for (const tar of [tarOf(dataDir, 'member'), tarOf(join(dataDir, 'member'), 'wal')]) {
+    const archive = fileOf(t, 'data.tar.gz', gzipSync(tar));
+    const { isComplete, revision, sources } = await plan(archive, gz);
+    assert.deepEqual([isComplete, revision], [true, 16]);
+    assert.deepEqual(
+      sources.map(({ path }, i) => path.startsWith([gz, archive][i]!)),
+      [true, true],
+    );
+  }
+});
+
+test('reports an archive that is cut between two files or within one', async (t) => {
+  const { dataDir } = await archived(t);
+  const names = filesIn(dataDir).paths.map((path) => path.slice(dataDir.length + 1));
+  const tar = tarOf(dataDir, ...names.toSorted());
+  const lastHeader = tar.indexOf(names.toSorted().at(-1)!);
+  for (const size of [tar.indexOf('member/wal/'), lastHeader, lastHeader + 600]) {
+    const cut = tar.subarray(0, size);
+    for (const path of [fileOf(t, 'data.tar', cut), fileOf(t, 'data.tar.gz', gzipSync(cut))]) {
+      const { isComplete, revision } = await plan(path);
+      assert.deepEqual({ size, isComplete, revision }, { size, isComplete: false, revision: 11 });
+    }
+  }
+});
+
+test('reports a compressed database whose checksum is wrong', async (t) => {
+  const { dataDir } = await archived(t);
+  const gz = gzipSync(readFileSync(databasePath(dataDir)), { level: 0 });
+  gz.write('w9', gz.indexOf('v9'));
+  assert.equal((await plan(fileOf(t, 'db.gz', gz))).losses[0]!.kind, 'values');
+});
