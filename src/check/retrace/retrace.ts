@@ -15,7 +15,7 @@ import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { encodeRevision, RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
 import { v3RequestOf } from '../agreement/writes.ts';
 import type { Pin } from './pins.ts';
-import { type Certainty, Trial, type TrialBase } from './trial.ts';
+import { type Certainty, Trial, type TrialBase, type TrialRecord } from './trial.ts';
 
 export interface RetraceJob {
   /** The surviving records, and the leases at the end. */
@@ -186,7 +186,7 @@ class History implements TrialBase {
       const isStored = matches[at] === 'equal' || matches[at] === 'version';
       const { main } = this.#index(isStored ? old! : row);
       if (!isStored && main > this.#job.compactRevision) this.rows.put('key', row.key, row.value);
-      return { ...row, isStored };
+      return { key: row.key, value: row.value, isStored };
     });
     this.#revision = trial.revision;
     return { records, isTrialValid: !matches.includes('version') };
@@ -214,13 +214,17 @@ function decodeInto(record: RecordView, { key, value }: Pair): RecordView {
   return record;
 }
 
-/** Returns the most significant part in which two records of one revision differ. */
-function compareRecords(a: Pair, b: Pair): 'equal' | 'version' | 'value' | 'key' {
+/**
+ * Returns the most significant part in which two records of one revision differ. A value or lease that the entry does
+ * not hold counts as a version, because it is only as good as the previous record.
+ */
+function compareRecords(a: TrialRecord, b: Pair): 'equal' | 'version' | 'value' | 'key' {
   if (a.key.length !== b.key.length) return 'key';
   if (compareBytes(a.value, b.value) === 0) return 'equal';
   const [left, right] = [decodeInto(new RecordView(), a), decodeInto(new RecordView(), b)];
   const isSame = (start: 'keyStart' | 'valueStart', end: 'keyEnd' | 'valueEnd'): boolean =>
     compareBytes(a.value.subarray(left[start], left[end]), b.value.subarray(right[start], right[end])) === 0;
   if (!isSame('keyStart', 'keyEnd')) return 'key';
-  return isSame('valueStart', 'valueEnd') && left.lease === right.lease ? 'version' : 'value';
+  const isValueEqual = a.ignoreValue || isSame('valueStart', 'valueEnd');
+  return isValueEqual && (a.ignoreLease || left.lease === right.lease) ? 'version' : 'value';
 }

@@ -10,6 +10,7 @@ import {
   COMPARE_RESULT,
   COMPARE_TARGET,
   type InternalRaftRequest,
+  type PutRequest,
   type RequestOp,
 } from '../../format/proto/rpcpb.ts';
 import { withoutReads } from '../../store/apply/replay-rules.ts';
@@ -44,6 +45,9 @@ export interface TrialBase {
  */
 export type Certainty = 'certain' | 'assumed-write' | 'assumed-nothing' | 'unknown';
 
+/** A record that a trial has written. The flags name the parts that the put took from the previous record. */
+export interface TrialRecord extends Pair, Pick<PutRequest, 'ignoreValue' | 'ignoreLease'> {}
+
 const SINGLE_KEY = new Uint8Array();
 
 export class Trial {
@@ -52,7 +56,9 @@ export class Trial {
   readonly #base: TrialBase;
   readonly #keys = new KeyIndex();
   readonly #store: KeyValues;
-  readonly #written: Pair[] = [];
+  readonly #written: TrialRecord[] = [];
+  /** The puts of the current request that depend on the previous record, by `latin1` key. */
+  readonly #dependentPuts = new Map<string, PutRequest>();
   /** The `latin1` keys that the trial has written. */
   readonly #writtenKeys = new Set<string>();
 
@@ -67,7 +73,8 @@ export class Trial {
       for (const { key: name, sub, isDelete } of changes) {
         this.#writtenKeys.add(name);
         const key = encodeRevision(main, sub, isDelete);
-        this.#written.push({ key, value: this.#rows.get('key', key)! });
+        const { ignoreValue = false, ignoreLease = false } = this.#dependentPuts.get(name) ?? {};
+        this.#written.push({ key, value: this.#rows.get('key', key)!, ignoreValue, ignoreLease });
       }
     };
   }
@@ -77,7 +84,7 @@ export class Trial {
   }
 
   /** Returns the records that were written since the last call. */
-  takeWritten(): Pair[] {
+  takeWritten(): TrialRecord[] {
     return this.#written.splice(0);
   }
 
@@ -92,6 +99,7 @@ export class Trial {
     const isSingleDelete =
       txn.success.length === 1 && txn.success[0]!.requestDeleteRange?.rangeEnd.length === 0;
     const { revision } = this;
+    this.#dependentPuts.clear();
     this.#loadAll({ requestTxn: txn });
     try {
       applyTxn({ keys: this.#store, leases: this.#base.leases }, txn);
@@ -136,6 +144,8 @@ export class Trial {
 
   #loadAll({ requestPut, requestDeleteRange, requestTxn: txn }: RequestOp): void {
     if (requestPut) this.#load({ key: requestPut.key, rangeEnd: SINGLE_KEY });
+    if (requestPut?.ignoreValue || requestPut?.ignoreLease)
+      this.#dependentPuts.set(latin1(requestPut.key), requestPut);
     if (requestDeleteRange) this.#load(requestDeleteRange);
     if (!txn) return;
     for (const compare of txn.compare) {

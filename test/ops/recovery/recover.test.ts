@@ -9,8 +9,10 @@ import { latin1 } from '../../../src/bytes/order.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
 import { filesIn } from '../../check/directories.ts';
-import { put, remove } from '../../store/apply/state-machine.ts';
-import { sealed } from '../../store/database-builder.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
+import { grant, put, remove } from '../../store/apply/state-machine.ts';
+import { sealed, text } from '../../store/database-builder.ts';
+import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
@@ -32,6 +34,18 @@ test('reports a key that survived a compaction twice', async (t) => {
   );
   const { losses } = await plan(fileOf(t, 'db', database));
   assert.match(losses[0]!.message, /revision 3 contradicts the history/);
+});
+
+test('keeps an intact record whose lease came from a damaged one', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(grant(7n), put('key', 'a'), put('key', 'b', 7n), ...puts(3), put('pin', 'v'));
+  member.apply({ put: { key: text('key'), value: text('c'), ignoreLease: true } }, put('last', 'v'));
+  const database = await member.commit();
+  const { valueStart } = mapDatabase(database).records.find(({ main }) => main === 3)!;
+  database.write('bad', database.indexOf('key', valueStart));
+  const output = join(scratch(t), 'rescued.db');
+  await recover([await member.directory({ database, firstIndex: 7 })], { output }, plainContext());
+  assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.lease, 7n);
 });
 
 test('names the keys of the entries behind a gap', async (t) => {
