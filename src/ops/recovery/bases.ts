@@ -246,7 +246,8 @@ export function findForeignWal({
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && !schema.edited && live.index! < (memberTree.index ?? 0);
     if (!member && isRenumbered) return differentHistories(name, wals[0]!.path);
-    const isExcused = !member && (isNewcomer || (memberTree ? !isNewer : wal.isRestored));
+    const mayPrecedeRestore = memberTree ? !isNewer && wal.whyIncomplete !== undefined : wal.isRestored;
+    const isExcused = !member && (isNewcomer || mayPrecedeRestore);
     if (!isExcused && isForeignWal({ schema, wal })) return foreignWal({ file: name, wal });
   }
   return undefined;

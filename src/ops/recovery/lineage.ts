@@ -49,7 +49,7 @@ interface Stranger {
 
 const LOSSES = {
   mixed: 'may belong to another history than the other inputs, so the result may mix two histories',
-  differs: 'differs from the other inputs in its last revision, so it is damaged or has another history',
+  differs: 'differs from the other inputs, so it is damaged or has another history',
   newer: 'is not part of the result, and may hold later writes from the other side of a restore',
 };
 
@@ -170,12 +170,11 @@ async function judgeWal(
   own: State | undefined,
   { result, provenWals, reference }: Evidence,
 ): Promise<Stranger['verdict'] | undefined> {
+  if (!wal.hasNormalEntry) return undefined;
   const { from = 0, to = 0 } = result.replay ?? {};
-  const stretches = wal.stretches();
-  const isApplied = stretches.some(({ firstIndex, lastIndex }) => firstIndex <= to && lastIndex > from);
+  const isApplied = wal.stretches().some(({ firstIndex, lastIndex }) => firstIndex <= to && lastIndex > from);
   const hasRebuilt = provenWals.size === 0 && result.salvaged?.records.some(({ origin }) => !origin.source);
   if ((to > from && isApplied) || hasRebuilt) return 'mixed';
-  if (stretches.length === 0) return undefined;
   if (own?.index !== undefined) {
     const unapplied = { after: own.index, upTo: wal.lastIndex };
     if (hasWritten(wal.entries(unapplied), await reference.rowsAt(own.revision + 1))) return undefined;

@@ -10,6 +10,8 @@ import { filesIn } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
+import { fixture } from '../../support/fixtures.ts';
+import { copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts } from '../../support/workloads.ts';
@@ -128,6 +130,11 @@ test('compares every backup with the result', async (t) => {
     ...backups,
     await backupOf(t, await branch(t, 'b', 3)),
   );
+});
+
+test('refuses an older backup of another cluster if the member was never restored', async (t) => {
+  const inputs = [copyFixture(scratch(t), '3.6'), fixture('snap/snap-3.5.db')];
+  await assert.rejects(plan(...inputs), { code: 'agreement.cluster' });
 });
 
 test('reports a backup of another history that fills a hole', async (t) => {
