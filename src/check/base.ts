@@ -129,7 +129,7 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
   const isUnknownVersion = stored !== undefined && schemaVersionOf(stored) === undefined;
   // An older base would undo an offline edit, because the WAL does not hold it.
   if (isUnknownVersion || stored?.edited || !reachesEnd(search, commit)) throw first;
-  for (const [kind, openCandidate] of fallbacks(search, file)) {
+  for (const [kind, openCandidate] of fallbacks(search, isContradiction(first) ? undefined : file)) {
     const choice = await attempt(() => qualify(kind, openCandidate(), search));
     if (choice instanceof ToolError) continue;
     const warning = `the current database was not used: ${first.message}`;
@@ -145,6 +145,14 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
 function reachesEnd({ snapDir, wal, loss }: Search, appliedIndex: number): boolean {
   const snapIndexes = listNames(snapDir).map((name) => parseSnapName(name)?.index ?? 0);
   return loss === undefined && [appliedIndex, ...snapIndexes].every((index) => index <= wal.lastIndex);
+}
+
+/**
+ * Returns whether two records of a key contradict each other. The earlier one may be the damaged one, and the tree of
+ * the older meta page then holds it without a sign of damage.
+ */
+export function isContradiction(damage: ToolError | undefined): boolean {
+  return damage?.code === 'mvcc.history' || damage?.code === 'mvcc.tombstone';
 }
 
 function* fallbacks(

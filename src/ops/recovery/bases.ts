@@ -3,7 +3,7 @@ import { compareBytes } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { checkAgreement, foreignWal } from '../../check/agreement.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
-import type { BaseKind } from '../../check/base.ts';
+import { type BaseKind, isContradiction } from '../../check/base.ts';
 import { CorruptError, type Finding, type ToolError } from '../../errors.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -114,8 +114,8 @@ async function isUsable(
     return database.damage === undefined;
   }
   // The older tree shares almost all pages with the live one, so it has the same wrong values.
-  if (isLiveIntact || database.digest === 'wrong' || (await database.damageOf(tree.source, pacer)))
-    return false;
+  if (isLiveIntact || database.digest === 'wrong' || isContradiction(database.damage)) return false;
+  if (await database.damageOf(tree.source, pacer)) return false;
   return (await findDisagreement(database, tree, survivors)) === undefined;
 }
 

@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { latin1 } from '../../../src/bytes/order.ts';
+import { Pacer } from '../../../src/bytes/pacer.ts';
+import { openInput } from '../../../src/input/input.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
 import { filesIn } from '../../check/directories.ts';
@@ -46,6 +48,20 @@ test('keeps an intact record whose lease came from a damaged one', async (t) => 
   const output = join(scratch(t), 'rescued.db');
   await recover([await member.directory({ database, firstIndex: 7 })], { output }, plainContext());
   assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.lease, 7n);
+});
+
+test('does not use the older meta page if the last commit contradicts a record that both share', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('victim', 'a'), ...puts(200), compact(100));
+  await member.commit();
+  member.apply(remove('victim'));
+  const database = await member.commit();
+  const { valueStart } = mapDatabase(database).records[0]!;
+  database.write('V', database.indexOf('victim', valueStart));
+  const dataDir = await member.directory({ database, firstIndex: 150 });
+  assert.equal((await plan(dataDir)).isComplete, false);
+  using input = await openInput(dataDir, {}, plainContext());
+  await assert.rejects(input.openBase({ pacer: new Pacer() }), { code: 'mvcc.tombstone' });
 });
 
 test('names the keys of the entries behind a gap', async (t) => {
