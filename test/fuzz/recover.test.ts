@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { latin1 } from '../../src/bytes/order.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
@@ -20,6 +21,7 @@ import {
   flipBit,
   type Random,
   randomFor,
+  seedOfRun,
   zeroUnit,
 } from '../support/mutate.ts';
 import {
@@ -38,8 +40,7 @@ import { editOf, metaEdit } from './edits.ts';
 import { aimedLogEdit } from './log-edits.ts';
 import { mapSegment } from './log-map.ts';
 
-/** The default seed is fixed, because a new one can still find a rare fault. Set `ETCDKIT_SEED` to search for more. */
-const SEED = Number(process.env['ETCDKIT_SEED'] ?? 3);
+const SEED = seedOfRun();
 const DAMAGE_COUNT = Number(process.env['ETCDKIT_DAMAGES'] ?? 300);
 const PAGE_SIZE = 4096;
 const ROUNDS = 12;
@@ -136,11 +137,15 @@ function editFor(file: string, bytes: Uint8Array, { map }: Scene, random: Random
   return editOf(random, { bytes, map });
 }
 
-/** Fails if the result lacks a live record of which an intact copy was left. */
+/**
+ * Fails if the result lacks a live record of which an intact copy was left. `usurped` holds the keys that damage has
+ * written into another record. Nothing shows which of two such records is the right one.
+ */
 function assertNothingWasted(
   scene: Scene,
   touched: (start: number, end: number) => boolean,
   result: readonly Version[],
+  usurped: readonly string[],
 ): void {
   const found = new Set(result.map(identityOf));
   const inBackup = new Set(scene.backup?.versions.map(identityOf));
@@ -151,6 +156,7 @@ function assertNothingWasted(
     );
     if (
       !span ||
+      usurped.includes(version.key) ||
       found.has(identityOf(version)) ||
       result.some(({ key, revision }) => key === version.key && revision > last)
     )
@@ -160,6 +166,15 @@ function assertNothingWasted(
     assert.ok(!inBackup.has(identityOf(version)), `not recovered from the backup: ${where}`);
     assert.ok(version.revision < scene.rebuiltFrom, `not recovered from the WAL: ${where}`);
   }
+}
+
+/** Returns the new keys of the records whose key was changed. */
+function usurpedKeys({ map }: Scene, original: Uint8Array, damaged: Uint8Array): string[] {
+  return map.records.flatMap(({ valueStart, userKey }) => {
+    const start = Buffer.from(original.buffer).indexOf(userKey, valueStart + 2, 'latin1');
+    const key = latin1(damaged.subarray(start, start + userKey.length));
+    return key === userKey ? [] : key;
+  });
 }
 
 /** Returns the history with the values that a swap has changed, if no other input holds them. No check can see these. */
@@ -191,7 +206,8 @@ async function tryDamage(scene: Scene, random: Random, folder: string): Promise<
     : random.pick(filesIn(dataDir).paths.filter((path) => !path.endsWith('/db')));
   const bytes = new Uint8Array(readFileSync(file));
   const edit = editFor(file, bytes, scene, random);
-  writeFileSync(file, damage(bytes, edit));
+  const damaged = damage(bytes, edit);
+  writeFileSync(file, damaged);
   const input = scene.hasWal ? dataDir : file;
   if ((await verify(input)).damageCount === 0) return undefined;
 
@@ -211,7 +227,8 @@ async function tryDamage(scene: Scene, random: Random, folder: string): Promise<
     assertTruthful(history, { versions, revision: report.revision, lost: readLost(lost) });
     // Without the end of the database, nothing shows at which revisions the WAL's entries were written.
     const isAnchored = !isInDatabase || edit.size === undefined;
-    assertNothingWasted(isAnchored ? scene : { ...scene, rebuiltFrom: Infinity }, touched, versions);
+    const usurped = isInDatabase && !report.isComplete ? usurpedKeys(scene, bytes, damaged) : [];
+    assertNothingWasted(isAnchored ? scene : { ...scene, rebuiltFrom: Infinity }, touched, versions, usurped);
     if (isInDatabase && scene.isRedundant) assert.ok(report.isComplete, 'the WAL holds everything');
     if (report.isComplete) assert.deepEqual(liveAt(versions), liveAt(history));
     return report.isComplete ? 'complete' : (report.losses[0]?.kind ?? 'doubtful keys');
