@@ -12,6 +12,7 @@ import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
 import type { Page } from '../format/bolt/page.ts';
 import type { Database } from '../store/database.ts';
 import { type CompactionMarks, readMarks } from '../store/mvcc/marks.ts';
+import type { RowHash } from '../store/rewrite.ts';
 import { LeaseIdSet } from '../store/schema/lease-ids.ts';
 import { type Row, RowCollector } from '../store/schema/rows.ts';
 import { HistoryCheck } from './history.ts';
@@ -42,6 +43,13 @@ interface LeafHandler {
   lost?(): void;
 }
 
+export interface DatabaseWalkOptions {
+  /** Leaves out bucket `key` and the freelist. */
+  skipsRecords?: boolean;
+  /** Receives every bucket and leaf, so that a written file needs no second pass for its hash. */
+  rowHash?: RowHash | undefined;
+}
+
 const isContent = (finding: Finding): boolean => finding.code.startsWith('mvcc.');
 
 /** Returns a sink that routes each finding to its layer. Pass it to `BoltFile` as `report`. */
@@ -58,7 +66,7 @@ export async function walkDatabase(
   bolt: BoltFile,
   sinks: DatabaseSinks,
   pacer: Pacer,
-  { skipsRecords = false } = {},
+  { skipsRecords = false, rowHash }: DatabaseWalkOptions = {},
 ): Promise<DatabaseWalk> {
   const marks = marksOf(bolt, sinks);
   const history = sinks.content ? new HistoryCheck(bolt, marks) : undefined;
@@ -71,6 +79,7 @@ export async function walkDatabase(
     if (bucket.sequence !== 0n) reportSequence(bolt, bucket, sinks);
     if (skipsRecords && bucket.label === 'key') continue;
     const handler = handlerOf(bucket, walk);
+    rowHash?.bucket(bucket.name);
     const leaves = bolt.leaves(bucket);
     let lost = 0;
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
@@ -79,6 +88,7 @@ export async function walkDatabase(
       // Sparse leaves are skipped. They contain only revisions, so they can only belong to bucket `key`.
       if (!leaf.isSparse) handler.leaf(leaf);
       if (bucket.label !== 'key' && !leaf.isSparse) reportNested(bolt, leaf, bucket);
+      rowHash?.leaf(leaf);
       walk.recordCount += leaf.count;
       pagesDone += leaf.overflow + 1;
       if (pacer.isDue()) await pacer.yieldIfDue(pagesDone * bolt.live.pageSize, bolt.sizeBytes);

@@ -15,6 +15,7 @@ import {
   checkSize,
   type DatabaseSinks,
   type DatabaseWalk,
+  type DatabaseWalkOptions,
   splitByLayer,
   walkDatabase,
 } from './database.ts';
@@ -25,7 +26,7 @@ import { type Input, recognise, type RecogniseOptions } from './kind.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type LevelCheck, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 
-export interface VerifyOptions extends RecogniseOptions {
+export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash'> {
   /** Layers to check; all of them by default. */
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
@@ -194,14 +195,14 @@ class Pass {
     const isWalked = (['pages', 'content', 'schema', 'log'] as const).some((layer) =>
       this.#layers.has(layer),
     );
-    const { level } = this.#options;
+    const { level, rowHash } = this.#options;
     if (!isWalked) {
       const bytes = level?.sizeBytes ?? database.contentSize;
       this.#bytes.push({ what: level ? 'LevelDB' : 'pages', bytes, status: 'skipped' });
       return undefined;
     }
     checkMetas(bolt.source, bolt.metas, sinks.pages);
-    const walk = await walkDatabase(bolt, sinks, pacer);
+    const walk = await walkDatabase(bolt, sinks, pacer, { rowHash });
     const lines = level ? await this.#checkLevel(level, pacer) : accountDatabase(walk, database.contentSize);
     this.#bytes.push(...lines);
     for (const layer of walk.incomplete) this.#findings.noteIncomplete(layer);

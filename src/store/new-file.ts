@@ -156,9 +156,9 @@ export function verifyWrittenCopy(file: NewFile, { sizeBytes, crc }: Copied, pac
  * Syncs the file and runs `read` at the same time. Waits for the sync even if `read` fails, because the file must stay
  * open until the sync ends.
  */
-async function whileSyncing(
+export async function whileSyncing(
   { disk, fd, path }: NewFile,
-  read: (source: Source) => Promise<void>,
+  read: (source: Source) => Promise<unknown>,
 ): Promise<void> {
   const synced = disk.startSync(fd);
   synced.catch(() => {});

@@ -272,34 +272,51 @@ class Copy {
   }
 }
 
+/** Computes the hash and record count of a rewrite from the buckets and leaves of its result, in order. */
+export class RowHash implements CopiedRows {
+  hash = 0;
+  recordCount = 0;
+
+  bucket(name: Uint8Array): void {
+    this.hash = crc32c(name, this.hash);
+  }
+
+  leaf(leaf: Page): void {
+    if (leaf.count === 0) return;
+    this.hash = crc32c(leaf.bytes, this.hash, leaf.keyStart(0), leaf.start + leaf.usedSize);
+    this.recordCount += leaf.count;
+  }
+}
+
 /** Reads a whole database and returns its hash and record count. Throws on any damage. */
 export async function readBack(source: Source, pacer: Pacer): Promise<CopiedRows> {
   const bolt = new BoltFile(source);
-  let hash = 0;
-  let recordCount = 0;
+  const read = new RowHash();
   for (const bucket of bolt.buckets()) {
-    hash = crc32c(bucket.name, hash);
+    read.bucket(bucket.name);
     const leaves = bolt.leaves(bucket);
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
-      if (leaf.count > 0) hash = crc32c(leaf.bytes, hash, leaf.keyStart(0), leaf.start + leaf.usedSize);
-      recordCount += leaf.count;
+      read.leaf(leaf);
       if (pacer.isDue()) await pacer.yieldIfDue(leaf.offset, bolt.sizeBytes);
     }
   }
-  return { hash, recordCount };
+  return { hash: read.hash, recordCount: read.recordCount };
 }
 
 /** Throws unless the database has the hash and record count that were written. */
-export async function verifyWrittenEqual(
-  source: Source,
-  written: RewriteResult,
-  pacer: Pacer,
-): Promise<void> {
-  const read = await readBack(source, pacer);
+export async function verifyWrittenEqual(source: Source, written: CopiedRows, pacer: Pacer): Promise<void> {
+  assertSameRows(source.name, { read: await readBack(source, pacer), written });
+}
+
+/** Throws unless the hash and record count that were read from `file` are those that were written. */
+export function assertSameRows(
+  file: string,
+  { read, written }: Record<'read' | 'written', CopiedRows>,
+): void {
   if (read.hash === written.hash && read.recordCount === written.recordCount) return;
   throw new CorruptError(
     'defrag.failed',
-    `${source.name} reads back as ${read.recordCount} records with hash ${read.hash.toString(16)}, but ${written.recordCount} with ${written.hash.toString(16)} were written`,
-    { where: { file: source.name }, hint: 'check the disk and the memory of this machine' },
+    `${file} reads back as ${read.recordCount} records with hash ${read.hash.toString(16)}, but ${written.recordCount} with ${written.hash.toString(16)} were written`,
+    { where: { file }, hint: 'check the disk and the memory of this machine' },
   );
 }

@@ -12,7 +12,7 @@ import { decodeSchema } from '../../store/schema/state.ts';
 import { addedRecords, type Advanced } from './advance.ts';
 import type { Survivors } from './bases.ts';
 import type { SurvivingDatabase } from './database.ts';
-import { comparePositions, partitionPoint, readRecord } from './found-record.ts';
+import { readRecord } from './found-record.ts';
 import type { AffectedKey, Doubt, Loss, SourceCount } from './losses.ts';
 import { ignoreDamage } from './page-scan.ts';
 import type { Remains } from './remains.ts';
@@ -192,6 +192,7 @@ const DAMAGE_DOUBTS: ReadonlyArray<Doubt | undefined> = ['zero-sector', 'conflic
 /** Yields the records that may be damaged, and the live keys whose newest record is not certain. */
 function* doubtfulKeys({
   keys,
+  newest,
   records,
   revision,
   lost,
@@ -203,11 +204,9 @@ function* doubtfulKeys({
   const lastLost = isOpenEnded ? revision : Math.max(lost.at(-1)?.last ?? 0, contradictedRevision);
   for (let id = 0; id < keys.idCount; id++) {
     if (!keys.seek(id) || keys.main > revision) continue;
-    const position = { main: keys.main, sub: keys.sub };
-    const record = records[partitionPoint(records, (one) => comparePositions(one, position) < 0)];
-    const doubt = record?.doubt ?? (position.main <= lastLost ? 'may-be-old' : undefined);
-    if (doubt && !DAMAGE_DOUBTS.includes(doubt) && record?.size !== 0)
-      yield { key: keys.keyOf(id), doubt, revision: position.main };
+    const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest[id]!;
+    if (doubt && !DAMAGE_DOUBTS.includes(doubt) && size !== 0)
+      yield { key: keys.keyOf(id), doubt, revision: main };
   }
 }
 

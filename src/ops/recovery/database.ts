@@ -6,7 +6,7 @@ import { compareBytes } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { startSha256 } from '../../bytes/sha256.ts';
 import { FileSource, readAt, type Source } from '../../bytes/source.ts';
-import { assertUndamaged } from '../../check/base.ts';
+import { assertPagesUndamaged, assertUndamaged } from '../../check/base.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
@@ -20,6 +20,9 @@ export interface OwnWal {
   wal: SurvivingWal | undefined;
   walDir: string;
 }
+
+/** Throws `CorruptError` for the first damage in the live tree of a file. */
+type TreeCheck = (tree: Source, pacer: Pacer) => Promise<unknown>;
 
 export class SurvivingDatabase {
   readonly name: string;
@@ -113,6 +116,8 @@ export class SurvivingDatabase {
     const digest =
       this.file.size === length + TRAILER_SIZE ? startSha256({ path: this.name, length }) : undefined;
     try {
+      // The hash takes longer than both walks together, and a walk of the pages alone finds most damage much sooner.
+      if (digest) this.damage ??= await this.damageOf(this.lenient, pacer, assertPagesUndamaged);
       this.damage ??= await this.damageOf(this.lenient, pacer);
       if (this.damage || !digest) return;
       const computed = await digest.result.catch((error: unknown) => {
@@ -129,13 +134,17 @@ export class SurvivingDatabase {
   }
 
   /** Checks every page and row of one tree of this file. Returns the first damage. */
-  async damageOf(tree: Source, pacer: Pacer): Promise<ToolError | undefined> {
+  async damageOf(
+    tree: Source,
+    pacer: Pacer,
+    check: TreeCheck = assertUndamaged,
+  ): Promise<ToolError | undefined> {
     const unreadable = (): ToolError | undefined =>
       this.sectors.count > 0
         ? new CorruptError('io.failed', `it has ${plural(this.sectors.count, 'unreadable sector')}`)
         : undefined;
     try {
-      await assertUndamaged(tree, pacer);
+      await check(tree, pacer);
       return unreadable();
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;

@@ -21,13 +21,15 @@ export class LeafReader {
 
   /** Reads the first `count` elements. */
   read(leaf: Page, count: number): LeafRecords {
-    const { size } = leaf;
     const slots: Array<FoundRecord | undefined> = [];
-    for (let i = 0; i < count && HEADER_SIZE + ELEMENT_SIZE * (i + 1) <= size; i++)
-      slots.push(this.#element(leaf, i, { isLast: i === count - 1, end: leaf.start + size }));
-    const records = slots.filter((record, i) => record && isInOrder(record, slots, i)) as FoundRecord[];
-    for (const [i, record] of slots.entries()) {
-      if (!record || i === count - 1) continue;
+    const slotCount = Math.min(count, Math.floor((leaf.size - HEADER_SIZE) / ELEMENT_SIZE));
+    for (let i = 0; i < slotCount; i++) slots.push(this.#element(leaf, i, count));
+    const records: FoundRecord[] = [];
+    for (let i = 0; i < slotCount; i++) {
+      const record = slots[i];
+      if (!record) continue;
+      if (isInOrder(record, slots[i - 1], slots[i + 1])) records.push(record);
+      if (i === count - 1) continue;
       const next =
         slots[i + 1] ?? this.#revisionAt(leaf, leaf.keyStart(i) + leaf.keySize(i) + leaf.valueSize(i));
       record.isRevisionEnd = next !== undefined && next.main > record.main && next.sub === 0;
@@ -35,20 +37,25 @@ export class LeafReader {
     return { records, isIntact: records.length === count };
   }
 
-  /** Decodes the revision key of a record whose value is damaged. */
+  /** Returns whether the first `count` elements all have a revision below `revision`. Decodes no value. */
+  isBelow(leaf: Page, count: number, revision: number): boolean {
+    if (HEADER_SIZE + ELEMENT_SIZE * count > leaf.size) return false;
+    for (let i = 0; i < count; i++)
+      if ((this.#revisionAt(leaf, leaf.keyStart(i))?.main ?? Infinity) >= revision) return false;
+    return true;
+  }
+
+  /** Decodes the revision key at `at`, whatever follows it. */
   #revisionAt({ bytes, start, size }: Page, at: number): RecordView | undefined {
     const isReadable =
       at + REVISION_SIZE <= start + size && !this.#view.decodeRevision(bytes, at, REVISION_SIZE);
     return isReadable ? this.#view : undefined;
   }
 
-  #element(
-    leaf: Page,
-    i: number,
-    { isLast, end }: { isLast: boolean; end: number },
-  ): FoundRecord | undefined {
+  #element(leaf: Page, i: number, count: number): FoundRecord | undefined {
     const view = this.#view;
     const { bytes } = leaf;
+    const end = leaf.start + leaf.size;
     const keyStart = leaf.keyStart(i);
     const valueStart = keyStart + leaf.keySize(i);
     const valueEnd = valueStart + leaf.valueSize(i);
@@ -57,7 +64,7 @@ export class LeafReader {
     if (valueEnd < end && bytes[valueEnd] !== 0) return undefined;
     if (view.decodeValue(bytes, valueStart, valueEnd) || !isPlausible(view)) return undefined;
     // A damaged size can make any record look like the empty one of `--bump-revision`.
-    if (view.isEmpty && !isLast && leaf.keyStart(i + 1) !== valueEnd) return undefined;
+    if (view.isEmpty && i < count - 1 && leaf.keyStart(i + 1) !== valueEnd) return undefined;
     const offset = leaf.fileOffset(valueStart);
     const size = valueEnd - valueStart;
     const { sectors, digest } = this.#origin;
@@ -83,13 +90,18 @@ function isPlausible(view: RecordView): boolean {
 }
 
 /** Returns whether the revision key lies between its neighbors. Only a put repeats its main revision in its value. */
-function isInOrder(record: FoundRecord, slots: ReadonlyArray<FoundRecord | undefined>, i: number): boolean {
-  const [before, after] = [slots[i - 1], slots[i + 1]];
-  const conflicts = (other: FoundRecord | undefined, order: number): boolean =>
-    other !== undefined &&
-    comparePositions(record, other) * order <= 0 &&
-    (record.isTombstone || record.main === other.main);
-  return !conflicts(before, 1) && !conflicts(after, -1);
+function isInOrder(
+  record: FoundRecord,
+  before: FoundRecord | undefined,
+  after: FoundRecord | undefined,
+): boolean {
+  if (before && comparePositions(before, record) >= 0 && (record.isTombstone || before.main === record.main))
+    return false;
+  return !(
+    after &&
+    comparePositions(record, after) >= 0 &&
+    (record.isTombstone || after.main === record.main)
+  );
 }
 
 /**

@@ -27,6 +27,8 @@ export interface Mended {
   records: FoundRecord[];
   /** Index of `records`. */
   keys: KeyIndex;
+  /** The newest record of each key, by its id in `keys`. */
+  newest: FoundRecord[];
   /** Revision at which the result is compacted, or −1. */
   compactRevision: number;
   /** Revisions above the cluster's compaction of which records are missing. */
@@ -114,7 +116,7 @@ export async function mend(job: MendJob): Promise<Mended> {
     return keys.seek(ids[i]!, compactRevision) && keys.main === main && keys.sub === sub;
   });
   for (let id = 0; id < keys.idCount; id++) keys.compact(id, compactRevision, { add() {} });
-  return { records: kept, keys, compactRevision, lost, unknown, contradictedRevision };
+  return { records: kept, keys, newest, compactRevision, lost, unknown, contradictedRevision };
 }
 
 /** Returns whether a record continues the earlier records of its key, which has `id` in the index or is new. */

@@ -100,20 +100,27 @@ export function ignoreDamage(error: unknown): undefined {
   throw error;
 }
 
-/** Returns the records of all leaves of bucket `key`, except for `skipped` pages and ignored records. */
+export interface ScanFilter {
+  /** Revision below which the file's tree has provided every record that matters, beyond doubt. */
+  settledRevision: number;
+  /** Returns whether a compaction has deleted the record. */
+  isObsolete: (record: FoundRecord) => boolean;
+}
+
+/** Returns the records of all leaves of bucket `key`, except for `skipped` pages and filtered records. */
 export async function scanRecords(
   file: PagedFile,
   origin: RecordOrigin,
   skipped: Uint8Array,
-  isIgnored: (record: FoundRecord) => boolean,
+  { settledRevision, isObsolete }: ScanFilter,
 ): Promise<FoundRecord[]> {
   const reader = new LeafReader(origin);
   const found: FoundRecord[] = [];
   await eachPage(file, skipped, (page) => {
     const count = countElements(page);
-    if (count === 0) return;
+    if (count === 0 || reader.isBelow(page, count, settledRevision)) return;
     const leaf = withOverflow(page, count, file);
-    for (const record of reader.read(leaf, count).records) if (!isIgnored(record)) found.push(record);
+    for (const record of reader.read(leaf, count).records) if (!isObsolete(record)) found.push(record);
   });
   return found;
 }

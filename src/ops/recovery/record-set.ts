@@ -4,6 +4,7 @@
  */
 import { compareBytes } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
+import type { Source } from '../../bytes/source.ts';
 import { RefusedError } from '../../errors.ts';
 import { PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
@@ -16,6 +17,7 @@ import {
   type RecordOrigin,
 } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
+import type { ScanFilter } from './page-scan.ts';
 import { appendRange, includesRevision, type RevisionRange, subtractRanges } from './ranges.ts';
 import type { StateTree } from './tree.ts';
 
@@ -93,16 +95,21 @@ export class RecordSet {
     );
   }
 
-  /**
-   * Returns whether a record that is not in the set can be ignored. It can if a compaction deleted it, and a source
-   * holds everything that this compaction kept.
-   */
-  isObsolete({ main, sub }: FoundRecord): boolean {
-    const isCovered = this.coverages.some(
-      ({ ranges: [range], compactRevision }) =>
-        main < compactRevision && range?.first === 1 && range.last >= compactRevision,
+  /** Returns the records that a scan of the free pages of `source` can ignore. */
+  scanFilter(source: Source): ScanFilter {
+    // A record below this compaction that is not in the set was deleted, because a source holds all that were kept.
+    const covered = this.coverages.reduce(
+      (highest, { ranges: [range], compactRevision }) =>
+        range?.first === 1 && range.last >= compactRevision ? Math.max(highest, compactRevision) : highest,
+      0,
     );
-    return isCovered && !this.find(main, sub);
+    const firstOpen = this.records.find(
+      ({ origin, doubt }) => doubt !== undefined || origin.source !== source || origin.by !== 'tree',
+    );
+    return {
+      settledRevision: Math.min(covered, firstOpen?.main ?? Infinity),
+      isObsolete: ({ main, sub }) => main < covered && !this.find(main, sub),
+    };
   }
 
   /** Returns whether a source shows that the record was still live at a revision, because it survived a compaction. */

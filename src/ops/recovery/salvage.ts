@@ -163,7 +163,7 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
   const isAltered = files.length > 1 && files.some(({ origin }) => origin.digest === 'wrong');
   for (const { paged, origin, usedPages } of hasHoles || isAltered || !isEndCertain ? files : [])
     set.add(
-      await scanRecords(paged, { ...origin, by: 'page scan' }, usedPages, (one) => set.isObsolete(one)),
+      await scanRecords(paged, { ...origin, by: 'page scan' }, usedPages, set.scanFilter(origin.source)),
     );
 
   // After an intact tree, free pages can only hold a commit that never finished.

@@ -87,16 +87,22 @@ function* merged(base: Iterable<Pair>, names: readonly string[], rows: Rows): Ge
   let next = 0;
   for (const pair of base) {
     const name = latin1(pair.key);
-    for (; next < names.length && names[next]! < name; next++) yield* changed(names[next]!, rows);
-    if (names[next] === name) yield* changed(names[next++]!, rows);
-    else yield pair;
+    for (; next < names.length && names[next]! <= name; next++) {
+      const row = changedRow(names[next]!, rows);
+      if (row) yield row;
+    }
+    if (names[next - 1] !== name) yield pair;
   }
-  for (; next < names.length; next++) yield* changed(names[next]!, rows);
+  for (; next < names.length; next++) {
+    const row = changedRow(names[next]!, rows);
+    if (row) yield row;
+  }
 }
 
-function* changed(name: string, rows: Rows): Generator<Pair> {
+/** Returns undefined for a deleted row. */
+function changedRow(name: string, rows: Rows): Pair | undefined {
   const value = rows.get(name);
-  if (value !== undefined) yield { key: Buffer.from(name, 'latin1'), value };
+  return value && { key: Buffer.from(name, 'latin1'), value };
 }
 
 function lowerBound(names: readonly string[], name: string): number {
