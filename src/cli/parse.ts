@@ -15,7 +15,8 @@ const HELP_WIDTH = 100;
 export async function parseFlags(line: CommandLine, flags: Flags): Promise<RawFlags> {
   const parser = bareParser();
   for (const [name, { kind }] of Object.entries(flags)) {
-    parser.option(name, { type: kind === 'boolean' ? 'boolean' : 'string', array: kind === 'list' });
+    // A repeated flag becomes an array by itself. The option `array` would drop an empty value.
+    parser.option(name, { type: kind === 'boolean' ? 'boolean' : 'string' });
   }
   const { _: _words, $0: _program, ...values } = await parser.parseAsync(line.flags.map(keepQuotes));
   return values as RawFlags;

@@ -35,6 +35,17 @@ test('keeps both values of a repeated flag and omits absent flags', async () => 
   assert.deepEqual(await parse('hashkv', '--rev=1', '--rev', '2'), { rev: ['1', '2'] });
 });
 
+test('keeps an empty value of a list in any position', async () => {
+  for (const values of [
+    ['', 'a'],
+    ['a', ''],
+    ['a', '', 'b'],
+  ])
+    assert.deepEqual(await parse('edit', ...values.flatMap((value) => ['--delete', value])), {
+      delete: values,
+    });
+});
+
 test('takes the last boolean and joins lists', async () => {
   const raw = await parse(
     'snap',

@@ -21,12 +21,13 @@ const CHANGE_FLAGS = {
   disarm: { kind: 'boolean', text: 'Clear all alarms, such as NOSPACE' },
   'revoke-lease': {
     kind: 'list',
+    isVerbatim: true,
     text: 'Revoke the lease with this hex id, or all that have expired, with their keys',
     words: ['expired'],
   },
   auth: { kind: 'choice', words: ['disable'], text: 'Change authentication' },
   password: { kind: 'text', text: 'Set the password of this user to the first line of standard input' },
-  'remove-member': { kind: 'list', text: 'Remove the member with this hex id' },
+  'remove-member': { kind: 'list', isVerbatim: true, text: 'Remove the member with this hex id' },
 } as const satisfies Flags;
 
 const FLAGS = {
@@ -88,21 +89,23 @@ async function readChanges({ flags, given }: EditCall): Promise<EditChanges> {
     });
   // An unset shell variable must not select all keys, or pass as an edit without a change.
   for (const name of ['delete', 'revoke-lease', 'remove-member'] as const) {
-    if (given.has(name) && (flags[name].length === 0 || flags[name].includes('')))
+    if (flags[name].includes(''))
       throw new UsageError('usage', `${flagText(name)} needs a value that is not empty`);
   }
   const { compact, password: user } = flags;
   if (compact !== undefined && !/^(?:latest|[1-9]\d{0,14})$/.test(compact))
     throw new UsageError('usage', `${flagText('compact')}: ${JSON.stringify(compact)} is not a revision`);
+  const ids = (name: 'revoke-lease' | 'remove-member'): string[] =>
+    flags[name].flatMap((text) => text.split(','));
   return {
-    revokeLeases: flags['revoke-lease'].map((id) =>
+    revokeLeases: ids('revoke-lease').map((id) =>
       id === 'expired' ? id : BigInt.asIntN(64, readId('revoke-lease', id)),
     ),
     deletePrefixes: flags.delete.map((prefix) => Buffer.from(prefix)),
     compact: compact === undefined || compact === 'latest' ? compact : Number(compact),
     disarm: flags.disarm,
     disableAuth: flags.auth === 'disable',
-    removeMembers: flags['remove-member'].map((id) => readId('remove-member', id)),
+    removeMembers: ids('remove-member').map((id) => readId('remove-member', id)),
     password:
       user === undefined ? undefined : { user, password: await readPassword(`New password of ${user}: `) },
   };
