@@ -166,6 +166,43 @@ test('three members of etcd 3.6 agree after the same edit', { skip: skipReason('
   }
 });
 
+test(
+  'two of three members of etcd 3.6 continue without the third',
+  { skip: skipReason('3.6') },
+  async (t) => {
+    const folder = scratch(t);
+    const members = [];
+    for (const name of ['a', 'b', 'c'])
+      members.push({ name, dataDir: join(folder, name), ports: await freeMemberPorts(), args: QUICK });
+    const survivors = members.slice(0, 2);
+    let servers: EtcdServer[] = [];
+    t.after(() => Promise.all(servers.map((server) => server.kill())));
+    const changes = { removeMembers: [0n] };
+    // An election just before the kill leaves different WALs, which the notes of the edit show.
+    for (let isEqual = false, attempt = 1; !isEqual; attempt++) {
+      assert.ok(attempt <= 5, 'the survivors never stop at the same entry');
+      servers = await startCluster('3.6', members);
+      changes.removeMembers = [(await endpointStatus(servers[2]!)).header.memberId];
+      await withRetries(() => ask(servers[0]!, ['put', 'before', 'v']));
+      await withRetries(() => keysOf(servers[1]!));
+      await Promise.all(servers.map((server) => server.kill()));
+      const options = { changes, timeoutMs: 10_000, isDryRun: true };
+      const [a, b] = await Promise.all(
+        survivors.map(({ dataDir }) => editDatabase({ dataDir }, options, plainContext())),
+      );
+      isEqual = a!.notes.at(-1) === b!.notes.at(-1);
+    }
+    for (const { dataDir } of survivors) await edit(dataDir, changes);
+    servers = await startCluster('3.6', survivors);
+    await withRetries(() => ask(servers[0]!, ['put', 'later', 'v']));
+    for (const server of servers) {
+      assert.deepEqual(await withRetries(() => keysOf(server)), ['before', 'later']);
+      const { stdout } = await withRetries(() => ask(server, ['member', 'list']));
+      assert.deepEqual(stdout.match(/(?<=started, )\w+/g)!.sort(), ['a', 'b']);
+    }
+  },
+);
+
 /** Repeats a request that an election on a busy machine has failed. */
 async function withRetries<T>(request: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {

@@ -1,5 +1,6 @@
 // The vectors were written by the transformers of k8s.io/apiserver v0.37.2, with the first 16, 24 or 32 bytes of SECRET.
 import assert from 'node:assert/strict';
+import { createCipheriv } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { Keyring } from '../../../src/format/kube/encryption.ts';
@@ -84,6 +85,24 @@ describe('Keyring', () => {
       keyringOf('aescbc', secrets).decrypt(Buffer.from(VECTORS[4][2], 'base64'), STORAGE_KEY),
       'wrong key',
     );
+  });
+
+  test('decrypts an aescbc object in CBOR, which must begin with the self-described tag', () => {
+    const decrypt = (plain: Buffer): ReturnType<Keyring['decrypt']> => {
+      const nonce = Buffer.alloc(16, 1);
+      const cipher = createCipheriv('aes-256-cbc', SECRET, nonce);
+      const value = Buffer.concat([
+        Buffer.from('k8s:enc:aescbc:v1:key1:'),
+        nonce,
+        cipher.update(plain),
+        cipher.final(),
+      ]);
+      return keyringOf('aescbc', [OTHER, SECRET]).decrypt(value, STORAGE_KEY);
+    };
+    // Tag 55799 around the map {"kind": "Widget"}, with byte strings as Kubernetes writes them.
+    const object = Buffer.from('\xd9\xd9\xf7\xa1\x44kind\x46Widget', 'latin1');
+    assert.deepEqual(decrypt(object), object);
+    assert.equal(decrypt(object.subarray(3)), 'wrong key');
   });
 
   test('shows no secret when it is logged', () => {
