@@ -10,6 +10,11 @@ export function argument(word: string): string {
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
+/** Like {@link argument}, but prefixes `./` to a path that a command would read as a flag. */
+export function pathArgument(path: string): string {
+  return argument(/^-./s.test(path) ? `./${path}` : path);
+}
+
 function octalEscape(character: string): string {
   return Array.from(Buffer.from(character), (byte) => `\\0${byte.toString(8).padStart(3, '0')}`).join('');
 }

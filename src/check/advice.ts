@@ -1,5 +1,5 @@
-/** Adds a hint to damage errors: the `snapshot verify` command that reports all damage in the file. */
-import { argument } from '../bytes/shell.ts';
+/** Hints for damage: the commands that report all of it, or that show what is left. */
+import { pathArgument } from '../bytes/shell.ts';
 import { CorruptError } from '../errors.ts';
 
 /** Returns a copy of the error with a hint that suggests running `snapshot verify` on `path`. */
@@ -7,7 +7,7 @@ export function withVerify(error: CorruptError, path: string, cause: unknown, wa
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     ...(error.upstream ? { upstream: error.upstream } : {}),
-    hint: `etcdkit snapshot verify ${argument(path)}${walDir === undefined ? '' : ` --wal-dir ${argument(walDir)}`}`,
+    hint: `etcdkit snapshot verify ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`,
     ...(cause === error ? {} : { cause }),
   });
 }
@@ -15,4 +15,9 @@ export function withVerify(error: CorruptError, path: string, cause: unknown, wa
 /** Adds the verify hint to a `CorruptError` that has no hint. Returns other errors unchanged. */
 export function advised(error: unknown, path: string, walDir?: string): unknown {
   return error instanceof CorruptError && !error.hint ? withVerify(error, path, error.cause, walDir) : error;
+}
+
+/** Returns the hint for a backup whose SHA-256 does not match. */
+export function digestHint(path: string): string {
+  return `if there is no intact copy, see what is still readable: etcdkit recover ${pathArgument(path)}`;
 }

@@ -168,7 +168,7 @@ export function checkSize(database: Database<Source>, sink: FindingSink): void {
       severity: 'fatal',
       where: { ...where, offset: contentSize },
       message: `the file ends at ${contentSize} bytes, but the database has ${bolt.sizeBytes} (high-water mark ${bolt.live.highWaterMark} × ${bolt.live.pageSize}): ${bolt.sizeBytes - contentSize} bytes are missing`,
-      hint: 'the file is truncated: fetch it again from its source',
+      hint: 'the file is truncated; if it is a copy, fetch it again',
     });
   }
   const rest = contentSize % bolt.live.pageSize;

@@ -1,10 +1,10 @@
 /** Builds the advice that `verify` prints as its last line for a backup or a database. */
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import type { Findings } from './report.ts';
 
 /** Returns the next step for the operator. A command is suggested only if it would accept the file. */
 export function fileAdvice(path: string, kind: 'backup' | 'database', findings: Findings): string {
-  const file = argument(path);
+  const file = pathArgument(path);
   const restore = `etcdkit snapshot restore ${file} --data-dir NEW${kind === 'database' ? ' --skip-hash-check' : ''}`;
   if (findings.damageCount === 0)
     return `${kind === 'database' ? 'has no SHA-256, but ' : ''}can be restored: ${restore}`;
@@ -17,5 +17,5 @@ export function fileAdvice(path: string, kind: 'backup' | 'database', findings: 
   const sizeCount = findings.kept.filter(({ code }) => code === 'backup.size').length;
   if (isFullyChecked && kind === 'database' && otherCount === sizeCount)
     return `every key is present, but no SHA-256 confirms the values; fetch the file again, or run: ${restore}`;
-  return 'do not rely on it; take another backup, or fetch this one again';
+  return 'use another backup if you have one';
 }

@@ -1,7 +1,7 @@
 /** Detects problems that explain all findings in a file: converted line endings, truncation, or a wrong file type. */
 import { createHash } from 'node:crypto';
 import type { Pacer } from '../bytes/pacer.ts';
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import { openFile, readAt, type Source } from '../bytes/source.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
@@ -35,7 +35,7 @@ export async function assertNotCrlf({ path, isUnpacked }: SuspectFile, pacer: Pa
         where: { file: path },
         hint: isUnpacked
           ? `remove the CR bytes from the extracted file: ${remove} < FILE > NEW`
-          : `remove the CR bytes: ${remove} < ${argument(path)} > NEW`,
+          : `remove the CR bytes: ${remove} < ${pathArgument(path)} > NEW`,
       },
     );
   } finally {
@@ -95,7 +95,7 @@ function assertComplete(path: string): void {
       `${path} is truncated: ${size - source.size} of the database's ${size} bytes are missing`,
       {
         where: { file: path, offset: source.size },
-        hint: `fetch the file again, or check whether keys are lost: etcdkit snapshot verify ${argument(path)}`,
+        hint: `fetch the file again, or check whether keys are lost: etcdkit snapshot verify ${pathArgument(path)}`,
       },
     );
   } finally {
@@ -117,7 +117,7 @@ export async function withFileCause(error: unknown, file: SuspectFile, pacer: Pa
     if (!(found instanceof CorruptError) || found.code === error.code) return error;
     // A file with a digest is a damaged backup, even if its meta pages are destroyed.
     if (error.code === 'backup.digest' && found.code === 'bolt.meta.none') return error;
-    const { code, message, where = {}, hint = `etcdkit snapshot verify ${argument(path)}` } = found;
+    const { code, message, where = {}, hint = `etcdkit snapshot verify ${pathArgument(path)}` } = found;
     return new CorruptError(code, message, {
       where,
       hint,

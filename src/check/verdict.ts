@@ -1,7 +1,7 @@
 /**
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import { type Finding, findingOf, ToolError } from '../errors.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
 import { fileAdvice } from './file-advice.ts';
@@ -60,7 +60,7 @@ function directoryAdvice(path: string, kind: VerifyReport['kind'], findings: Fin
   if (kind === 'log directory')
     return 'the WAL is intact; pass the data directory to check whether a server can start';
   if (findings.layers().every(({ status }) => status === 'checked')) return 'a server can start from it';
-  return `no damage in the checked layers; to check all of them: etcdkit snapshot verify ${argument(path)}`;
+  return `no damage in the checked layers; to check all of them: etcdkit snapshot verify ${pathArgument(path)}`;
 }
 
 /** Returns the report for a `file` that changed during every attempt. */

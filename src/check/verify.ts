@@ -10,6 +10,7 @@ import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import { digestHint } from './advice.ts';
 import {
   accountDatabase,
   checkSize,
@@ -138,7 +139,7 @@ class Pass {
         if ((await this.#checkLog(database, state, pacer)) === 'changed' || hasChanged(database))
           return 'changed';
       }
-      return this.#report();
+      return this.#report(database);
     } finally {
       digest?.cancel();
       database.close();
@@ -235,7 +236,7 @@ class Pass {
       severity: 'lossy',
       where: { file: source.name, offset: contentSize },
       message: 'the content does not match the SHA-256 in the trailer: some byte of the file was changed',
-      hint: 'fetch the file again from its source; restore refuses it without --skip-hash-check',
+      hint: digestHint(this.#path),
     });
   }
 
@@ -243,15 +244,16 @@ class Pass {
     return this.#findings.kept.some((finding) => finding.layer === 'pages' && damagesTree(finding));
   }
 
-  #report(): VerifyReport {
+  #report({ trailer }: Database): VerifyReport {
+    const kind = this.#input.kind === 'backup' && !trailer ? 'database' : this.#input.kind;
     if (this.#input.memberDir && !this.#layers.has('log')) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));
-    if (!this.#layers.has('file') && this.#input.kind === 'backup') {
+    if (!this.#layers.has('file') && kind === 'backup') {
       this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'skipped' });
     }
     return reportOf(this.#findings, {
       path: this.#path,
-      kind: this.#input.kind,
+      kind,
       bytes: this.#bytes,
       facts: this.#facts,
       // etcd can panic on any damaged page. With page damage, list only the versions that certainly cannot start.

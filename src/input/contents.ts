@@ -19,9 +19,16 @@ export class Contents {
     this.#wanted = inner === '' ? [] : [...new Set([inner, nameWithin(inner)])];
   }
 
-  /** Returns whether a file is the requested path or lies below it. */
+  /** Returns whether a file is the requested path, lies below it, or is a nested archive that it leads into. */
   isWanted(name: string): boolean {
-    return this.#wanted.length === 0 || this.#wantedPart(name) !== '';
+    return this.#wanted.length === 0 || this.#wantedPart(name) !== '' || this.pathWithin(name) !== '';
+  }
+
+  /** Returns the rest of the requested path if it continues inside the file `name`, or else an empty string. */
+  pathWithin(name: string): string {
+    const [inner = ''] = this.#wanted;
+    const prefix = [`${name}/`, `${name}.gz/`].find((one) => inner.startsWith(one));
+    return prefix === undefined ? '' : inner.slice(prefix.length);
   }
 
   /** Returns the prefix of `name` that ends with the requested path, or an empty string. */

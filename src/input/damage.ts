@@ -1,5 +1,5 @@
 /** Rejects damaged archives for commands that need the whole input. */
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import { CorruptError, type Finding } from '../errors.ts';
 
 /** Throws the most severe finding. Notes are ignored. */
@@ -8,6 +8,6 @@ export function assertSound(damage: readonly Finding[], path: string): void {
     damage.find(({ severity }) => severity === 'fatal') ??
     damage.find(({ severity }) => severity === 'lossy');
   if (!worst) return;
-  const { code, message, where, hint = `etcdkit snapshot verify ${argument(path)}` } = worst;
+  const { code, message, where, hint = `etcdkit snapshot verify ${pathArgument(path)}` } = worst;
   throw new CorruptError(code, message, { where, hint });
 }

@@ -1,6 +1,6 @@
 /** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
 import { join } from 'node:path';
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import type { Context } from './context.ts';
 
 export class DisplayNames {
@@ -58,17 +58,17 @@ export class DisplayNames {
 
   #text(text: string): string {
     for (const [path, name] of this.#names) {
-      const quoted = argument(path);
+      const quoted = pathArgument(path);
       if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
       // `join` normalizes the name, as it does for the files of a plain directory.
       const directory = join(name, 'x').slice(0, -1);
       const [before = '', ...below] = text.split(`${quoted.slice(0, -1)}/`);
       const requoted = below.map((rest) =>
-        rest.replace(/^([^']*)'/, (_, inner: string) => argument(directory + inner)),
+        rest.replace(/^([^']*)'/, (_, inner: string) => pathArgument(directory + inner)),
       );
       text = [before, ...requoted]
         .join('')
-        .replaceAll(quoted, () => argument(name))
+        .replaceAll(quoted, () => pathArgument(name))
         .replaceAll(`${path}/`, () => directory)
         .replaceAll(path, () => name);
     }

@@ -54,17 +54,20 @@ export class Scratch {
     const { unpack } = await import('./unpacking.ts');
     const name = this.#name;
     let archive: PackedPath | undefined = first;
+    let address = first.path;
     for (let depth = 0; archive; depth++) {
       if (depth === DEPTH_MAX)
         throw new ToolError('kind.unknown', `${name} is packed more than ${DEPTH_MAX} times`);
       const directory = join(this.#directory.path, `archive ${depth}`);
       this.context.disk.makeDirectory(directory, DIRECTORY_MODE);
-      const { place, damage, sizeBytes } = await unpack({ ...archive, directory }, this.context);
+      const unpacked = await unpack({ ...archive, directory, address }, this.context);
+      const { place, rest, damage, sizeBytes } = unpacked;
+      address = unpacked.address;
       this.damage.push(...damage);
       this.names.add(place, name);
       this.path = place;
       this.context.tell?.(`${name}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
-      archive = archiveOf(place);
+      archive = archiveOf(join(place, rest));
     }
   }
 

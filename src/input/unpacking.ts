@@ -4,11 +4,12 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path/posix';
+import { pathArgument } from '../bytes/shell.ts';
 import { CorruptError, type Finding, findingOf, ToolError, UsageError } from '../errors.ts';
 import { kindOfPath } from '../format/datadir.ts';
 import { readParts } from '../format/archive/reader.ts';
 import type { Context } from './context.ts';
-import type { PackedPath } from './archive.ts';
+import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import { assertSound } from './damage.ts';
 import { PartWriter } from './part-writer.ts';
@@ -20,11 +21,17 @@ const SHOWN_CHOICES = 20;
 interface PackedFile extends PackedPath {
   /** Empty target directory below the temporary directory. */
   directory: string;
+  /** The path by which the user can name this archive. It differs from `path` for a nested archive. */
+  address: string;
 }
 
 interface UnpackedFiles {
   /** Path of the selected file or directory. */
   place: string;
+  /** The path by which the user can name `place`. */
+  address: string;
+  /** The rest of the requested path, if it continues inside `place`. */
+  rest: string;
   sizeBytes: number;
   damage: Finding[];
 }
@@ -78,16 +85,19 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const counted = damage.filter(
     ({ code, where }) => !isFile || code !== 'bundle.entry' || where.field === name,
   );
-  return { place, sizeBytes: writer.sizeBytes, damage: counted };
+  const rest = contents.pathWithin(name);
+  if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
+  return { place, address: join(packed.address, name), rest, sizeBytes: writer.sizeBytes, damage: counted };
 }
 
 /** Returns the only candidate. Throws if there are none or several. */
-function chosen({ choices, hasCertificates }: Contents, { path, inner }: PackedFile, count: number): string {
+function chosen({ choices, hasCertificates }: Contents, packed: PackedFile, count: number): string {
+  const { path, inner, address } = packed;
   const [only] = choices;
   if (only !== undefined && choices.length === 1) return only;
   const where = { file: path };
   if (choices.length > 1) {
-    const names = choices.slice(0, SHOWN_CHOICES).map((name) => join(path, name));
+    const names = choices.slice(0, SHOWN_CHOICES).map((name) => pathArgument(join(address, name)));
     const rest = choices.length - names.length;
     throw new UsageError(
       'kind.several',
@@ -99,7 +109,7 @@ function chosen({ choices, hasCertificates }: Contents, { path, inner }: PackedF
     );
   }
   const what = inner === '' ? path : `${path}/${inner}`;
-  if (count === 0) throw new ToolError('io.not-found', `there is nothing at ${what}`, { where });
+  if (count === 0) throw nothingAt(packed);
   if (hasCertificates) {
     throw new ToolError('kind.unknown', `${what} holds certificates or keys, but no etcd database`, {
       where,
@@ -109,4 +119,9 @@ function chosen({ choices, hasCertificates }: Contents, { path, inner }: PackedF
   throw new ToolError('kind.unknown', `none of the ${count} files in ${what} is a database of etcd`, {
     where,
   });
+}
+
+function nothingAt({ path, inner, address }: PackedFile): ToolError {
+  const what = inner === '' ? address : `${address}/${inner}`;
+  return new ToolError('io.not-found', `there is nothing at ${what}`, { where: { file: path } });
 }

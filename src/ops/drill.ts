@@ -4,7 +4,7 @@
  */
 import { copyFileSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { CorruptError, describeWhere, RefusedError, ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
@@ -126,7 +126,7 @@ function describeGood({ path, verdict, damageCount, findings, totalBytes }: Veri
     first?.code ?? 'unexpected',
     `${path} is ${verdict} (${damageCount} findings): ${first?.message ?? ''}`,
     {
-      hint: `etcdkit snapshot verify ${argument(path)}`,
+      hint: `etcdkit snapshot verify ${pathArgument(path)}`,
     },
   );
 }

@@ -40,12 +40,14 @@ export function databaseIn<S extends Source>(source: S, path: string, open: () =
     if (source.size === 0) {
       throw emptyFile(path);
     }
-    const isSealed = hasTrailer(source.size);
+    const bolt = open();
+    // A truncated file has lost its trailer, even if its size fits one.
+    const isSealed = hasTrailer(source.size) && source.size >= bolt.sizeBytes;
     const contentSize = source.size - (isSealed ? TRAILER_SIZE : 0);
     return {
       path,
       source,
-      bolt: open(),
+      bolt,
       contentSize,
       trailer: isSealed ? readAt(source, contentSize, TRAILER_SIZE) : undefined,
       close: () => source.close(),

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { isFile, isThere, listNames } from '../bytes/directory.ts';
 import { ioError } from '../bytes/io-error.ts';
-import { argument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/shell.ts';
 import { openFile, type Source } from '../bytes/source.ts';
 import { hasMagic } from '../format/bolt/meta.ts';
 import { isLevelDirectory } from '../format/level-current.ts';
@@ -58,7 +58,7 @@ export function mistakenDirectory(path: string): ToolError | undefined {
   const mistaken = (what: string, advice: string, instead: string): ToolError =>
     new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
       where: { file: path },
-      hint: `${advice}: etcdkit snapshot verify ${argument(instead)}`,
+      hint: `${advice}: etcdkit snapshot verify ${pathArgument(instead)}`,
     });
   const name = basename(resolve(path));
   const parent = join(path, '..');

@@ -131,7 +131,7 @@ test('does not replace a database with the state of a shorter WAL', async (t) =>
   const { member } = await twoCommits(t);
   const dataDir = await member.directory({ lastIndex: 25 });
   await assert.rejects(save(dataDir), { code: 'log.tail' });
-  assert.match(await adviceFor(dataDir), /^revision 31 is recoverable in part/);
+  assert.match(await adviceFor(dataDir), /^the data up to revision 31 is recoverable in part/);
 });
 
 test('copied-while-running: reports the damage and restores revision 9924', async (t) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -47,6 +47,16 @@ test('truncated-backup: counts the missing bytes and recommends no restore', asy
   }
 });
 
+test('truncated-backup: finds no trailer, even if the size fits one', async (t) => {
+  const path = fileOf(t, BACKUP.subarray(0, 8192 + 32));
+  for (const layers of [undefined, ['pages'] as const]) {
+    const { findings, totalBytes } = await verifySnapshot(path, { layers }, plainContext());
+    if (!layers) assert.match(findings[0]!.message, /ends at 8224 bytes/);
+    assert.ok(findings.every(({ code }) => code !== 'backup.digest'));
+    assert.equal(totalBytes, 8224);
+  }
+});
+
 test('truncated-backup: status warns of an incomplete digest', async (t) => {
   const { log, lines } = recorder();
   await snapshotStatus(fileOf(t, BACKUP.subarray(0, -10)), { ...plainContext(), log });
@@ -65,7 +75,8 @@ const REVERSIBLE: Array<[title: string, original: Buffer, converted: Uint8Array,
 for (const [title, original, converted, cause] of REVERSIBLE) {
   test(`${title}: prints a command that recovers the original bytes`, async (t) => {
     const folder = scratch(t);
-    runPrinted(await assertCause(t, fileOf(t, converted), cause), folder);
+    runPrinted(await assertCause(t, fileOf(t, converted), cause), folder, original === EDITED ? 3 : 0);
+    assert.equal(existsSync(join(folder, 'rescued.db')), title.startsWith('crlf'));
     assert.ok(readFileSync(join(folder, 'NEW')).equals(original));
   });
 }

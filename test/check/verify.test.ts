@@ -366,7 +366,7 @@ describe('the next step', () => {
     ['GOOD', () => fixture('snap/snap-3.6.db'), /can be restored/],
     ['GOOD', (t) => member(t, {}), /a server can start/],
     ['GOOD with notes', () => fixture('snap/snap-3.4.db'), /can be restored/],
-    ['DAMAGED', (t) => fileOf(t, buildDatabase(bad)), /do not rely on it/],
+    ['DAMAGED', (t) => fileOf(t, buildDatabase(bad)), /use another backup if you have one/],
     ['DAMAGED', (t) => member(t, bad), /do not start a server on it/],
     ['UNREADABLE', (t) => fileOf(t, Buffer.from('x')), /use another backup/],
   ];

@@ -113,7 +113,7 @@ test('restore names the revisions that it drops from a backup', async (t) => {
     '--data-dir',
     join(scratch(t), 'new'),
   );
-  assert.match(stdout, /the result is the backup .*, without the revisions after 312\n/);
+  assert.match(stdout, /the result is built from the backup .*, without the revisions after 312\n/);
 });
 
 test('serve answers with the state at the point', async (t) => {

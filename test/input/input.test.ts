@@ -124,6 +124,22 @@ test('requires a choice among several databases and ignores links beside them', 
   assert.equal((await verifySnapshot(path, {}, context)).verdict, 'UNREADABLE');
 });
 
+test('lists paths that select a database in a nested archive', async () => {
+  const inner = tarOf({ 'a.db': backup, 'b.db': readFixture('snap/snap-3.5.db') });
+  const path = given('outer.tar', tarOf({ 'x/inner.tar.gz': gzipSync(inner), notes: Buffer.from('a') }));
+  await assert.rejects(hashKV(path, newest, context), {
+    hint: `give one of them: ${path}/x/inner.tar/a.db, ${path}/x/inner.tar/b.db`,
+  });
+  for (const name of ['x/inner.tar/a.db', 'x/inner.tar.gz/a.db']) {
+    using input = await openInput(join(path, name), {}, context);
+    assert.ok(readFileSync(input.path).equals(backup));
+  }
+  for (const name of ['x/inner.tar/c.db', 'x/inner.tar/a.db/more', 'notes/a.db'])
+    await assert.rejects(openInput(join(path, name), {}, context), {
+      message: `there is nothing at ${path}/${name}`,
+    });
+});
+
 test('rejects archives without readable files or with unsafe paths', async () => {
   const nothing = given('nothing.tar', tarOf({ a: Buffer.from('a'), b: Buffer.from('b') }));
   await assert.rejects(hashKV(nothing, newest, context), { code: 'kind.unknown' });

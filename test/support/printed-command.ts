@@ -4,11 +4,11 @@ import { spawnSync } from 'node:child_process';
 import { argument } from '../../src/bytes/shell.ts';
 import { BIN } from '../cli/program.ts';
 
-/** Runs the command after the last colon of `advice` in a shell. Returns its output and fails unless it exits 0. */
-export function runPrinted(advice: string, cwd: string): string {
+/** Runs the command after the last colon of `advice` in a shell, and checks its exit code. Returns its output. */
+export function runPrinted(advice: string, cwd: string, exitCode = 0): string {
   const command = advice.split(': ').at(-1)!;
   const script = `etcdkit() { ${argument(process.execPath)} ${argument(BIN)} "$@"; }; ${command}`;
   const { status, stdout, stderr } = spawnSync('sh', ['-c', script], { cwd, encoding: 'utf8' });
-  assert.equal(status, 0, `${command}\n${stdout}${stderr}`);
+  assert.equal(status, exitCode, `${command}\n${stdout}${stderr}`);
   return stdout;
 }

@@ -1,6 +1,6 @@
 /** Prints findings to stderr while a command prints the readable data. */
 import { escapeControls } from '../../bytes/go-text.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { describeWhere, type FindingSink } from '../../errors.ts';
 import type { Ending } from '../exit.ts';
@@ -31,7 +31,7 @@ export class DamageReport {
     if (rest > 0) writeError(`Damage: and ${rest} more\n`);
     if (this.#damageCount === 0) return 'good';
     writeError(
-      `  hint: only the readable data was shown${check === '' ? '' : `; etcdkit ${check} ${argument(path)}`}\n`,
+      `  hint: only the readable data was shown${check === '' ? '' : `; etcdkit ${check} ${pathArgument(path)}`}\n`,
     );
     return 'damage';
   }

@@ -1,7 +1,7 @@
 /** Formats the report of `recover`. */
 import { humanizeBytes, plural } from '../../bytes/humanize.ts';
 import { showBytes } from '../../bytes/order.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { DOUBTS } from '../../ops/recovery/losses.ts';
 import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recovery/recover.ts';
 import { describeBase } from '../../ops/recovery/summary.ts';
@@ -50,9 +50,9 @@ function verdictOf({ isComplete, losses }: RecoverReport): string {
 }
 
 function nextStep({ backup, isComplete }: RecoverReport): string {
-  if (backup) return `restore it: etcdkit snapshot restore ${argument(backup.path)} --data-dir NEW`;
+  if (backup) return `restore it: etcdkit snapshot restore ${pathArgument(backup.path)} --data-dir NEW`;
   const write = 'add -o rescued.db to write the backup';
-  return isComplete ? write : `add other members or backups to the inputs if you have any, and ${write}`;
+  return isComplete ? write : `other members or backups as inputs may fill the gaps; ${write}`;
 }
 
 /** Returns the entry for `json`, `table` and `fields`. */

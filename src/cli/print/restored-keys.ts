@@ -1,7 +1,7 @@
 /** Formats the preview and the report of `kv restore`. */
 import { plural } from '../../bytes/humanize.ts';
 import { showBytes } from '../../bytes/order.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import type {
   KeyAction,
   KeysPreview,
@@ -36,7 +36,7 @@ export function previewText(preview: KeysPreview, path: string, { server, guard 
   }
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
-  const extract = `etcdkit k8s extract ${argument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
+  const extract = `etcdkit k8s extract ${pathArgument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
   return (
     text +
     line(

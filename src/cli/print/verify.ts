@@ -56,7 +56,7 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
     for (const { version, from, obstacle } of report.starts) {
       text += reportLine(
         `etcd ${version}`,
-        obstacle === undefined ? `could start, from ${from}` : `could not start: ${obstacle}`,
+        obstacle === undefined ? `can start, from ${from}` : `cannot start: ${obstacle}`,
       );
     }
   }
@@ -104,7 +104,7 @@ function describeContent({ kind, facts }: VerifyReport): string {
   if (facts['consistentIndex'] !== undefined) parts.push(`consistent index ${facts['consistentIndex']}`);
   if (facts['logEnd'] !== undefined) {
     parts.push(
-      `log to ${facts['logLastIndex'] ?? 0}, committed ${facts['logCommit']}, end ${facts['logEnd']}`,
+      `WAL to entry ${facts['logLastIndex'] ?? 0} (committed: ${facts['logCommit']}, end: ${facts['logEnd']})`,
     );
   }
   return parts.join(', ');

@@ -97,7 +97,7 @@ export class Archive {
   #bomb(what: string): RefusedError {
     return new RefusedError('bundle.bomb', `${this.file}: ${what}`, {
       where: this.at(this.#unpackedBytes),
-      hint: 'this is unusual for an etcd backup; if you trust the file, raise the limit',
+      hint: 'this is unusual for an etcd backup; if you trust the file, unpack it with another tool',
     });
   }
 

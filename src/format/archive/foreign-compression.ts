@@ -1,5 +1,5 @@
 /** Recognizes unsupported compression and encryption formats, so that they are not reported as damage. */
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { UnsupportedError } from '../../errors.ts';
 import { STDIN } from '../../bytes/chunks.ts';
 
@@ -59,7 +59,7 @@ export function foreignProgramOf(start: Uint8Array): string | undefined {
 /** Returns the error for an unsupported format. `path` is used in the hint and `file` in the message. */
 export function foreignCompression(path: string, file: string, program: string): UnsupportedError {
   const { decrypt, isEncoding, isFilter } = PROGRAMS.find(({ name }) => name === program)!;
-  const from = path === STDIN ? '' : `${isFilter ? ' <' : ''} ${argument(path)}`;
+  const from = path === STDIN ? '' : `${isFilter ? ' <' : ''} ${pathArgument(path)}`;
   if (isEncoding) {
     return new UnsupportedError('bundle.compression', `${file} is encoded with ${program}`, {
       where: { file },

@@ -83,7 +83,7 @@ export function checkDigest(source: Source, { digest }: Backup, computed: Uint8A
   const [stored, found] = [Buffer.from(digest).toString('hex'), Buffer.from(computed).toString('hex')];
   throw new CorruptError(
     'backup.digest',
-    `the file ends with SHA-256 ${stored}, but its content hashes to ${found}`,
+    `the backup is damaged: it ends with SHA-256 ${stored}, but its content hashes to ${found}`,
     {
       where: { ...where, offset: source.size - TRAILER_SIZE },
       upstream: `expected sha256 [${digest.join(' ')}], got [${computed.join(' ')}]`,

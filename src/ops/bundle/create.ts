@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isLockedByOther } from '../../bytes/lock.ts';
 import { Pacer } from '../../bytes/pacer.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { openFile } from '../../bytes/source.ts';
 import { removeTree } from '../../bytes/staging.ts';
 import { temporaryPath } from '../../bytes/temporary-name.ts';
@@ -147,7 +147,7 @@ function stopped(path: string, walDir: string | undefined, source: string): Give
 function inUse(source: string, directory: string): RefusedError {
   return new RefusedError('lock.held', `${source} is locked: an etcd is running on it`, {
     where: { file: source },
-    hint: `fetch the database from the server: etcdkit bundle create ${argument(directory)} --endpoints URL -o NAME.tar.gz`,
+    hint: `fetch the database from the server: etcdkit bundle create ${pathArgument(directory)} --endpoints URL -o NAME.tar.gz`,
   });
 }
 
@@ -177,7 +177,7 @@ function assertNothingLost({ log, consistentIndex = 0, kind }: Manifest, source:
   if (kind === 'running member' || log === undefined || log.lastIndex <= consistentIndex) return;
   const message = `the database of ${source} is at entry ${consistentIndex}, and its log goes on to ${log.lastIndex}`;
   throw new RefusedError('bundle.log', `${message}: without the log those writes are lost`, {
-    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${argument(source)} -o FILE`,
+    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${pathArgument(source)} -o FILE`,
   });
 }
 

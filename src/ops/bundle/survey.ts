@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Pacer } from '../../bytes/pacer.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/sha256.ts';
 import { openFile } from '../../bytes/source.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
@@ -177,7 +177,7 @@ async function check(
   if (report.verdict !== 'CHANGED WHILE READ') return report;
   throw new ToolError('backup.changing', `${name} changed while it was read`, {
     where: { file: name },
-    hint: `if a server runs on it: etcdkit bundle create ${argument(name)} --endpoints URL -o NAME.tar.gz`,
+    hint: `if a server runs on it: etcdkit bundle create ${pathArgument(name)} --endpoints URL -o NAME.tar.gz`,
   });
 }
 
@@ -190,7 +190,7 @@ function damageOf(
   if (first && !acceptsDamage) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsSync(name);
-    const all = canVerify ? `etcdkit snapshot verify ${argument(name)} tells all; ` : '';
+    const all = canVerify ? `etcdkit snapshot verify ${pathArgument(name)} tells all; ` : '';
     throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
       where: first.where,
       hint: `${all}with --accept-damage it is bundled as it is`,

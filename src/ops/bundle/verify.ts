@@ -6,7 +6,8 @@ import { posix } from 'node:path';
 import { entryAt } from '../../bytes/directory.ts';
 import { humanizeBytes, plural } from '../../bytes/humanize.ts';
 import { Pacer } from '../../bytes/pacer.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
+import { digestHint } from '../../check/advice.ts';
 import { recognise } from '../../check/kind.ts';
 import { reportOf, stepAfter } from '../../check/verdict.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
@@ -59,12 +60,20 @@ export async function verifyBundle(
 ): Promise<VerifyReport> {
   const scratch = new ScratchDirectory(path);
   try {
-    return withRecoverCommand(await new BundleCheck(path, { ...options, scratch }, context).run());
+    return await new BundleCheck(path, { ...options, scratch }, context).run();
   } catch (error) {
     throw scratch.isCauseOf(error) ? scratch.explain(error) : error;
   } finally {
     scratch.remove();
   }
+}
+
+/** Replaces the hints that do not fit a part of an archive. `path` is the input for other commands. */
+function withHintFor(path: string, finding: Finding): Finding {
+  if (finding.code === 'backup.digest') return { ...finding, hint: digestHint(path) };
+  if (!finding.hint?.includes('--wal-dir')) return finding;
+  const hint = `if the WAL is elsewhere: etcdkit snapshot verify ${pathArgument(path)} --wal-dir DIR`;
+  return { ...finding, hint };
 }
 
 type CheckOptions = VerifyBundleOptions & { scratch: ScratchDirectory };
@@ -82,6 +91,8 @@ class BundleCheck {
   readonly #leftOut: Finding[] = [];
   /** Sink for findings about the archive itself. They belong to the layer `file`, even if it was not requested. */
   readonly #sink: FindingSink;
+  /** The first damaged database, as a command names it. */
+  #damagedPath: string | undefined;
 
   constructor(path: string, options: CheckOptions, context: Context) {
     this.#path = path;
@@ -118,7 +129,8 @@ class BundleCheck {
     }
     if (manifest && reports[0])
       checkFacts(manifest, { ...reports[0].facts, ...(await this.#hashFacts(manifest)) }, this.#sink);
-    return this.#report(reports, failure, sizeBytes);
+    const report = this.#report(reports, failure, sizeBytes);
+    return withRecoverCommand(report, { path: this.#damagedPath ?? this.#pathInCommands() });
   }
 
   /** Recomputes the KV hash, because operators compare the manifest's value between members. */
@@ -195,7 +207,7 @@ class BundleCheck {
     if (!entryAt(this.#path)?.isDirectory()) return error;
     return new ToolError(error.code, `${this.#path} is a directory, not a bundle`, {
       where: { file: this.#path },
-      hint: `etcdkit snapshot verify ${argument(this.#path)}`,
+      hint: `etcdkit snapshot verify ${pathArgument(this.#path)}`,
     });
   }
 
@@ -206,12 +218,14 @@ class BundleCheck {
     layers: Layer[],
   ): Promise<VerifyReport | undefined> {
     const { signal, progress } = this.#context;
+    const input = this.#inputOf(part, manifest);
+    const path = this.#pathInCommands(input);
     const added = new WeakSet<Finding>();
     const add = (finding: Finding & { layer: Layer }): void => {
       added.add(finding);
-      this.#findings.layer(finding.layer)(findingWithGivenNames(finding, this.#names));
+      this.#findings.layer(finding.layer)(withHintFor(path, findingWithGivenNames(finding, this.#names)));
     };
-    const report = await verify(this.#inputOf(part, manifest), {
+    const report = await verify(input, {
       layers,
       isScratchCopy: true,
       onFinding: add,
@@ -224,6 +238,7 @@ class BundleCheck {
       if (status !== 'skipped') this.#findings.layer(layer);
       if (status === 'incomplete') this.#findings.noteIncomplete(layer);
     }
+    if (report.damageCount > 0) this.#damagedPath ??= path;
     return report.verdict === 'UNREADABLE' ? undefined : report;
   }
 
@@ -250,8 +265,7 @@ class BundleCheck {
     if (first && !failure) this.#reportUnchecked();
     if (first && databases.length > 1) this.#noteSeveral(databases);
     const report = reportOf(this.#findings, {
-      // Suggested commands show a placeholder if the input was a stream, because a stream cannot be read again.
-      path: this.#isFile ? this.#path : 'FILE',
+      path: this.#pathInCommands(),
       kind: first?.kind ?? 'database',
       bytes: this.#accountFor(reports, total),
       facts: first?.facts ?? {},
@@ -277,6 +291,16 @@ class BundleCheck {
     return this.#path !== STDIN && this.#options.command === undefined;
   }
 
+  /**
+   * Returns the path by which another command reads the archive, or one of its several unpacked inputs. A stream cannot
+   * be read again, so it gets a placeholder.
+   */
+  #pathInCommands(input?: string): string {
+    const archive = this.#isFile ? this.#path : 'FILE';
+    if (input === undefined || this.#archive.databases.length === 1) return archive;
+    return posix.join(archive, withGivenNames(input, this.#names));
+  }
+
   /** Returns the error for an archive without a database. */
   #absence(totalBytes: number): ToolError {
     const path = this.#path;
@@ -300,7 +324,9 @@ class BundleCheck {
       `${folded.name} is ${what}, which can only be read unpacked`,
       {
         where: { file: folded.name },
-        hint: this.#isFile ? `etcdkit snapshot verify ${argument(path)} unpacks it` : 'unpack it first',
+        hint: this.#isFile
+          ? `to unpack and check it: etcdkit snapshot verify ${pathArgument(path)}`
+          : 'unpack it first',
       },
     );
   }

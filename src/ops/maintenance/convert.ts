@@ -5,7 +5,7 @@
 import { basename, join } from 'node:path';
 import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/ownership.ts';
 import { Pacer } from '../../bytes/pacer.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/staging.ts';
 import { fingerprintOf } from '../../check/fingerprint.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
@@ -80,7 +80,7 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
   const input = inputOf(opened);
   if (input.engine.name === to && packedEngine === undefined)
     throw new UsageError('usage', `${path} already uses the ${to} engine`, {
-      hint: `etcdkit defrag ${argument(path)} -o ${argument(output)} rewrites it`,
+      hint: `etcdkit defrag ${pathArgument(path)} -o ${pathArgument(output)} rewrites it`,
     });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('converting') });
   try {

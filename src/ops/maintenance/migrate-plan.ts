@@ -1,5 +1,5 @@
 /** Plans the changes of a migration, or explains why it is impossible. Does no I/O. */
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../errors.ts';
 import type { MemberState } from '../../store/member-state.ts';
 import type { Edits } from '../../store/rewrite.ts';
@@ -188,7 +188,7 @@ function explained(
       `save the v2 data with an etcdctl of 3.5 first; ${FIX_FLAG} together with --force leaves it behind`,
     );
   }
-  if (hints.length === 0) hints.push(`etcdkit snapshot verify ${argument(options.dataDir)}`);
+  if (hints.length === 0) hints.push(`etcdkit snapshot verify ${pathArgument(options.dataDir)}`);
   return new RefusedError(error.code, error.message, {
     where: { file: options.dataDir },
     hint: hints.join('\n'),

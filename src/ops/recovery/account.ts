@@ -35,8 +35,10 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
   const { base, salvaged, point, isAtGoal } = result;
   const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, evidence) : [])];
   const atEnd = isAtGoal ? [] : lossesAtEnd(result, evidence);
-  const damage = databases.flatMap(({ name, damage }) =>
-    damage ? `${name} is damaged: ${damage.message}` : [],
+  const damage = databases.flatMap(({ name, damage, live }) =>
+    damage || !live
+      ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
+      : [],
   );
   const forced = evidence.wals.filter(({ wal }) => (base.point?.index ?? Infinity) < wal.lastForcedIndex);
   return {

@@ -18,7 +18,7 @@ export interface Loss {
 
 /** Reasons why a key in the result may differ from the key in the cluster. */
 export const DOUBTS = {
-  'may-be-old': 'may be old or deleted, because a later revision is lost',
+  'may-be-old': 'may be old or deleted, because a later write may be missing',
   'page-scan': 'may be old or deleted, because only the page scan found the record',
   'may-be-deleted': 'may be old or deleted, because only an older input has the record',
   rebuilt: 'rebuilt from the WAL, so the version and the create revision may differ',

@@ -234,7 +234,9 @@ async function fromSalvage(
 
 function nothingLeft({ databases, wals }: Planning): CorruptError {
   const reasons = [
-    ...databases.map(({ name, damage }) => `${name} holds no record (${damage?.message})`),
+    ...databases.map(
+      ({ name, damage }) => `${name} holds no record${damage ? `, and ${damage.message}` : ''}`,
+    ),
     ...wals.map(({ wal }) => wal.whyIncomplete ?? 'the WAL has no complete history'),
   ];
   return new CorruptError(

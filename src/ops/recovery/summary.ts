@@ -1,6 +1,6 @@
 /** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
 import { plural } from '../../bytes/humanize.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import type { RecoveryBaseKind } from './bases.ts';
 import { DOUBTS } from './losses.ts';
 import type { RecoverReport } from './recover.ts';
@@ -29,7 +29,7 @@ export function describeLosses({ losses, affected }: RecoverReport): string[] {
 
 /** Returns the command that prints the plan for an input. */
 export function recoverCommand(path: string, walDir: string | undefined): string {
-  return `etcdkit recover ${argument(path)}${walDir === undefined ? '' : ` --wal-dir ${argument(walDir)}`}`;
+  return `etcdkit recover ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`;
 }
 
 /** Returns sentences on the point at which the recovery stopped, and on the entries that it applied. */
@@ -41,6 +41,6 @@ export function describeRecovery({ until, replay, base, revision }: RecoverRepor
   const dropped = revision < base.revision ? `, without the revisions after ${revision}` : '';
   return [
     ...(until === undefined ? [] : [`stopped at ${until}`]),
-    to > from ? `${entries} applied to ${name}` : `the result is ${name}${dropped}`,
+    to > from ? `${entries} applied to ${name}` : `the result is built from ${name}${dropped}`,
   ];
 }

@@ -4,7 +4,7 @@
  */
 import { Pacer } from '../../bytes/pacer.ts';
 import { crc32c } from '../../bytes/crc32c.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { checkSize } from '../../check/database.ts';
 import { withFileCause } from '../../check/file-cause.ts';
 import { CorruptError, type Finding } from '../../errors.ts';
@@ -138,6 +138,6 @@ function integrityError(database: Database, errors: Finding[], count: number): C
   const message = `snapshot file integrity check failed. ${count} errors found.\n${lines.join('\n')}`;
   return new CorruptError(errors[0]!.code, message, {
     where: errors[0]!.where,
-    hint: `etcdkit snapshot verify ${argument(database.path)}`,
+    hint: `etcdkit snapshot verify ${pathArgument(database.path)}`,
   });
 }

@@ -40,7 +40,8 @@ export async function verifySnapshot(
     return { ...report, cluster: await input.finish(options.compare(input)) };
   } catch (error) {
     if (error instanceof ToolError && error.code === 'rpc.status') throw error;
-    return withRecoverCommand(unreadableReport(path, error, (finding) => options.onFinding?.(path, finding)));
+    const report = unreadableReport(path, error, (finding) => options.onFinding?.(path, finding));
+    return withRecoverCommand(report, options);
   }
 }
 

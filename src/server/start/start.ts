@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { entryAt, listNames } from '../../bytes/directory.ts';
 import type { Disk } from '../../bytes/disk.ts';
 import { isLockedByOther, type Lock, lockExclusive } from '../../bytes/lock.ts';
-import { argument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { removeTree } from '../../bytes/staging.ts';
 import { isTemporaryName } from '../../bytes/temporary-name.ts';
 import { assertAgreement } from '../../check/agreement.ts';
@@ -332,7 +332,7 @@ async function toldByVerify(
   const more = report.damageCount > 1 ? ` (the first of ${report.damageCount} findings)` : '';
   return new CorruptError(first!.code, `${dataDir} is damaged: ${first!.message}${more}`, {
     where: first!.where,
-    hint: `list all findings with etcdkit snapshot verify ${argument(dataDir)}; ${report.next}`,
+    hint: `list all findings with etcdkit snapshot verify ${pathArgument(dataDir)}; ${report.next}`,
     cause: error,
   });
 }

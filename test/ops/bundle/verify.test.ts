@@ -53,7 +53,7 @@ test('reports the same for a compressed backup as for the backup, and names the 
     assert.ok(
       report.findings.some(({ where }) => where.file === `${packed}: b.db` && where.unit === 'page 5'),
     );
-    const roots = [`${packed}: b.db`, plain];
+    const roots = [`${packed}: b.db`, packed, plain];
     assert.deepEqual(saying(report, roots), saying(await verify(plain, { layers }), roots));
   }
 });

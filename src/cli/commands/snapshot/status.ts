@@ -1,5 +1,5 @@
 /** The `snapshot status` command. */
-import { argument } from '../../../bytes/shell.ts';
+import { pathArgument } from '../../../bytes/shell.ts';
 import { CorruptError } from '../../../errors.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { humanizeBytes } from '../../../bytes/humanize.ts';
@@ -36,7 +36,7 @@ async function run(call: CommandCall): Promise<void> {
   else {
     throw new CorruptError('backup.digest', message, {
       where: { file: path },
-      hint: `etcdkit snapshot verify ${argument(path)}`,
+      hint: `etcdkit snapshot verify ${pathArgument(path)}`,
     });
   }
 }

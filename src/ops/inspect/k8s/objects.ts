@@ -1,7 +1,7 @@
 /** Reads the Kubernetes objects of a state in key order. */
 import { prefixEnd } from '../../../bytes/order.ts';
 import { Pacer } from '../../../bytes/pacer.ts';
-import { argument } from '../../../bytes/shell.ts';
+import { pathArgument } from '../../../bytes/shell.ts';
 import { ToolError } from '../../../errors.ts';
 import { membersOf } from '../../../format/kube/members.ts';
 import { parseRegistryKey, type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
@@ -115,7 +115,7 @@ export class KubeObjects {
     }
     if (!isAnyMeant && this.#unknownWord !== undefined) {
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(this.#unknownWord)}`, {
-        hint: `etcdkit k8s kinds ${argument(this.state.path)} lists the stored types`,
+        hint: `etcdkit k8s kinds ${pathArgument(this.state.path)} lists the stored types`,
       });
     }
   }

@@ -1,6 +1,6 @@
 /** Suggests a remedy for each upgrade obstacle, for a running cluster and for a stopped member. */
 import { dirname } from 'node:path';
-import { argument } from '../../../bytes/shell.ts';
+import { pathArgument } from '../../../bytes/shell.ts';
 import type { Input } from '../../../check/kind.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import type { ObstacleKind } from '../../../store/upgrade.ts';
@@ -21,8 +21,8 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
   if (input.memberDir === undefined)
-    return `etcdkit snapshot restore ${argument(path)} --target-version ${to}`;
-  if (kind === 'start') return `etcdkit snapshot verify ${argument(path)}`;
+    return `etcdkit snapshot restore ${pathArgument(path)} --target-version ${to}`;
+  if (kind === 'start') return `etcdkit snapshot verify ${pathArgument(path)}`;
   const isMigratable = situation.from !== '3.4' && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
   if (isMigratable)
@@ -69,6 +69,6 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
  * snapshot so that the server does not replay the old WAL entries.
  */
 function migrateCommand({ input, walDir, to }: Situation): string {
-  const log = walDir === undefined ? '' : ` --wal-dir ${argument(walDir)}`;
-  return `etcdkit migrate --data-dir ${argument(dirname(input.memberDir!))}${log} --target-version ${to} --fix-cluster-version`;
+  const log = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
+  return `etcdkit migrate --data-dir ${pathArgument(dirname(input.memberDir!))}${log} --target-version ${to} --fix-cluster-version`;
 }

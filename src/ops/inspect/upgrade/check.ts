@@ -3,7 +3,7 @@
  * steps to take before the upgrade. The rules for starting a server are in `store/upgrade.ts`. This module adds the
  * checks for problems that appear while the server runs.
  */
-import { argument } from '../../../bytes/shell.ts';
+import { pathArgument } from '../../../bytes/shell.ts';
 import { type Finding, ToolError } from '../../../errors.ts';
 import type { InputKind } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
@@ -70,7 +70,7 @@ const levelObstacle = (path: string): Finding => ({
   severity: 'fatal',
   where: { file: path },
   message: 'the database is a LevelDB, which no etcd reads',
-  hint: `etcdkit convert ${argument(path)} --to bolt -o NEW`,
+  hint: `etcdkit convert ${pathArgument(path)} --to bolt -o NEW`,
 });
 
 async function checkOpened(
@@ -81,7 +81,7 @@ async function checkOpened(
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
   const damage: Finding[] = [];
   const report = (finding: Finding): void =>
-    void damage.push({ hint: `etcdkit snapshot verify ${argument(path)}`, ...finding });
+    void damage.push({ hint: `etcdkit snapshot verify ${pathArgument(path)}`, ...finding });
   const read = await readUpgradeInput(opened, report);
   const data = await judgeData(read, context);
   // `judgeData` checks all pages. If it found damage, drop the findings from reading the metadata buckets, because they
@@ -94,7 +94,7 @@ async function checkOpened(
   const situation: Situation = { path, input, walDir, from: from ?? to, to };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
-  const ask = (other: Version): string => `etcdkit upgrade check ${argument(path)} --to ${other}`;
+  const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
   const findings = [
     ...damage,
     ...(member instanceof ToolError ? [unreadable(member, situation)] : []),

@@ -30,8 +30,8 @@ export async function verifyLogOf(
       progress: context.progress?.(`verifying the WAL of ${path}`),
       onFinding: onFinding && input.showing(onFinding),
     });
-    return withRecoverCommand(reportForEngine(await input.finish(checking), input), options.walDir);
+    return withRecoverCommand(reportForEngine(await input.finish(checking), input), options);
   } catch (error) {
-    return withRecoverCommand(unreadableReport(path, error, onFinding));
+    return withRecoverCommand(unreadableReport(path, error, onFinding), options);
   }
 }

@@ -1,7 +1,7 @@
 /** The steps that an operator takes after a restore, ending with the start command of each member. */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { argument } from '../../../bytes/shell.ts';
+import { argument, pathArgument } from '../../../bytes/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import type { RestoredMember } from './report.ts';
 
@@ -31,7 +31,8 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   const steps: NextStep[] = [{ text: stop, commands: ['systemctl stop etcd'] }];
   if (isForOtherHosts) {
     const copies = locals.map(
-      ({ dataDir, peerUrls }) => `scp -rp ${argument(dataDir!)} ${hostOf(peerUrls[0]!)}:${USUAL_DATA_DIR}`,
+      ({ dataDir, peerUrls }) =>
+        `scp -rp ${pathArgument(dataDir!)} ${hostOf(peerUrls[0]!)}:${USUAL_DATA_DIR}`,
     );
     steps.push(
       {
