@@ -10,11 +10,13 @@ import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import { digestHint } from './advice.ts';
 import {
   accountDatabase,
   checkSize,
   type DatabaseSinks,
   type DatabaseWalk,
+  type DatabaseWalkOptions,
   splitByLayer,
   walkDatabase,
 } from './database.ts';
@@ -25,7 +27,7 @@ import { type Input, recognise, type RecogniseOptions } from './kind.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type LevelCheck, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 
-export interface VerifyOptions extends RecogniseOptions {
+export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash'> {
   /** Layers to check; all of them by default. */
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
@@ -138,7 +140,7 @@ class Pass {
         if ((await this.#checkLog(database, state, pacer)) === 'changed' || hasChanged(database))
           return 'changed';
       }
-      return this.#report();
+      return this.#report(database);
     } finally {
       digest?.cancel();
       database.close();
@@ -194,14 +196,14 @@ class Pass {
     const isWalked = (['pages', 'content', 'schema', 'log'] as const).some((layer) =>
       this.#layers.has(layer),
     );
-    const { level } = this.#options;
+    const { level, rowHash } = this.#options;
     if (!isWalked) {
       const bytes = level?.sizeBytes ?? database.contentSize;
       this.#bytes.push({ what: level ? 'LevelDB' : 'pages', bytes, status: 'skipped' });
       return undefined;
     }
     checkMetas(bolt.source, bolt.metas, sinks.pages);
-    const walk = await walkDatabase(bolt, sinks, pacer);
+    const walk = await walkDatabase(bolt, sinks, pacer, { rowHash });
     const lines = level ? await this.#checkLevel(level, pacer) : accountDatabase(walk, database.contentSize);
     this.#bytes.push(...lines);
     for (const layer of walk.incomplete) this.#findings.noteIncomplete(layer);
@@ -235,7 +237,7 @@ class Pass {
       severity: 'lossy',
       where: { file: source.name, offset: contentSize },
       message: 'the content does not match the SHA-256 in the trailer: some byte of the file was changed',
-      hint: 'fetch the file again from its source; restore refuses it without --skip-hash-check',
+      hint: digestHint(this.#path),
     });
   }
 
@@ -243,15 +245,16 @@ class Pass {
     return this.#findings.kept.some((finding) => finding.layer === 'pages' && damagesTree(finding));
   }
 
-  #report(): VerifyReport {
+  #report({ trailer }: Database): VerifyReport {
+    const kind = this.#input.kind === 'backup' && !trailer ? 'database' : this.#input.kind;
     if (this.#input.memberDir && !this.#layers.has('log')) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));
-    if (!this.#layers.has('file') && this.#input.kind === 'backup') {
+    if (!this.#layers.has('file') && kind === 'backup') {
       this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'skipped' });
     }
     return reportOf(this.#findings, {
       path: this.#path,
-      kind: this.#input.kind,
+      kind,
       bytes: this.#bytes,
       facts: this.#facts,
       // etcd can panic on any damaged page. With page damage, list only the versions that certainly cannot start.

@@ -12,7 +12,7 @@ import { decodeSchema } from '../../store/schema/state.ts';
 import { addedRecords, type Advanced } from './advance.ts';
 import type { Survivors } from './bases.ts';
 import type { SurvivingDatabase } from './database.ts';
-import { comparePositions, partitionPoint, readRecord } from './found-record.ts';
+import { readRecord } from './found-record.ts';
 import { checkLineage } from './lineage.ts';
 import type { AffectedKey, Doubt, Loss, SourceCount } from './losses.ts';
 import type { SurvivingWal } from './merged-wal.ts';
@@ -38,8 +38,10 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
   const { base, salvaged, point, isAtGoal } = result;
   const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, evidence) : [])];
   const atEnd = isAtGoal ? [] : lossesAtEnd(result, evidence);
-  const damage = databases.flatMap(({ name, damage }) =>
-    damage ? `${name} is damaged: ${damage.message}` : [],
+  const damage = databases.flatMap(({ name, damage, live }) =>
+    damage || !live
+      ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
+      : [],
   );
   const forced = evidence.wals.filter(({ wal }) => (base.point?.index ?? Infinity) < wal.lastForcedIndex);
   const lineage = await checkLineage(result, evidence);
@@ -196,6 +198,7 @@ const DAMAGE_DOUBTS: ReadonlyArray<Doubt | undefined> = ['zero-sector', 'conflic
 /** Yields the records that may be damaged, and the live keys whose newest record is not certain. */
 function* doubtfulKeys({
   keys,
+  newest,
   records,
   revision,
   lost,
@@ -207,11 +210,9 @@ function* doubtfulKeys({
   const lastLost = isOpenEnded ? revision : Math.max(lost.at(-1)?.last ?? 0, contradictedRevision);
   for (let id = 0; id < keys.idCount; id++) {
     if (!keys.seek(id) || keys.main > revision) continue;
-    const position = { main: keys.main, sub: keys.sub };
-    const record = records[partitionPoint(records, (one) => comparePositions(one, position) < 0)];
-    const doubt = record?.doubt ?? (position.main <= lastLost ? 'may-be-old' : undefined);
-    if (doubt && !DAMAGE_DOUBTS.includes(doubt) && record?.size !== 0)
-      yield { key: keys.keyOf(id), doubt, revision: position.main };
+    const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest[id]!;
+    if (doubt && !DAMAGE_DOUBTS.includes(doubt) && size !== 0)
+      yield { key: keys.keyOf(id), doubt, revision: main };
   }
 }
 

@@ -199,7 +199,7 @@ async function stateOf(
       { source: lenient, pageSize, pacer },
       { path, source, sectors, by: 'page scan' },
       new Uint8Array(Math.ceil(source.size / pageSize)),
-      () => false,
+      { settledRevision: 0, isObsolete: () => false },
     ));
   const isEndKnown = tree !== undefined && !tree.isOpenEnded;
   // The revision of a tombstone has no second copy in its value, so it may be damaged.
