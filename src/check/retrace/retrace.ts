@@ -176,7 +176,8 @@ class History implements TrialBase {
       .map((row) => ({ row, old: stored.get(latin1(row.key, 0, REVISION_SIZE)) }));
     const matches = pairs.map(({ row, old }) => old && compareRecords(row, old));
     const wrongKeyCount = stored.size - matches.filter((match) => match && match !== 'key').length;
-    if (wrongKeyCount > WRONG_KEYS_MAX) {
+    const isUndecided = pairs.some(({ row }, at) => matches[at] === 'key' && !row.given.key);
+    if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided) {
       for (const row of stored.values()) this.#index(row);
       this.#isFromStart = false;
       this.#lastHole = this.#revision = trial.revision;
@@ -225,6 +226,6 @@ function compareRecords(a: TrialRecord, b: Pair): 'equal' | 'version' | 'value' 
   const isSame = (start: 'keyStart' | 'valueStart', end: 'keyEnd' | 'valueEnd'): boolean =>
     compareBytes(a.value.subarray(left[start], left[end]), b.value.subarray(right[start], right[end])) === 0;
   if (!isSame('keyStart', 'keyEnd')) return 'key';
-  const isValueEqual = a.ignoreValue || isSame('valueStart', 'valueEnd');
-  return isValueEqual && (a.ignoreLease || left.lease === right.lease) ? 'version' : 'value';
+  const isValueEqual = !a.given.value || isSame('valueStart', 'valueEnd');
+  return isValueEqual && (!a.given.lease || left.lease === right.lease) ? 'version' : 'value';
 }

@@ -10,7 +10,6 @@ import {
   COMPARE_RESULT,
   COMPARE_TARGET,
   type InternalRaftRequest,
-  type PutRequest,
   type RequestOp,
 } from '../../format/proto/rpcpb.ts';
 import { withoutReads } from '../../store/apply/replay-rules.ts';
@@ -21,7 +20,7 @@ import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
 import { KeyValues, scanOf } from '../../store/mvcc/key-values.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import { writeOf } from '../agreement/writes.ts';
+import { flatten, writeOf } from '../agreement/writes.ts';
 
 /** The state that a trial starts from. */
 export interface TrialBase {
@@ -45,8 +44,11 @@ export interface TrialBase {
  */
 export type Certainty = 'certain' | 'assumed-write' | 'assumed-nothing' | 'unknown';
 
-/** A record that a trial has written. The flags name the parts that the put took from the previous record. */
-export interface TrialRecord extends Pair, Pick<PutRequest, 'ignoreValue' | 'ignoreLease'> {}
+/** A record that a trial has written. */
+export interface TrialRecord extends Pair {
+  /** The parts that the request holds. The others come from earlier records, which may be damaged. */
+  given: { key: boolean; value: boolean; lease: boolean };
+}
 
 const SINGLE_KEY = new Uint8Array();
 
@@ -57,8 +59,8 @@ export class Trial {
   readonly #keys = new KeyIndex();
   readonly #store: KeyValues;
   readonly #written: TrialRecord[] = [];
-  /** The puts of the current request that depend on the previous record, by `latin1` key. */
-  readonly #dependentPuts = new Map<string, PutRequest>();
+  /** The puts and the deletes of single keys in the current request, by `latin1` key. */
+  readonly #named = new Map<string, RequestOp>();
   /** The `latin1` keys that the trial has written. */
   readonly #writtenKeys = new Set<string>();
 
@@ -73,8 +75,10 @@ export class Trial {
       for (const { key: name, sub, isDelete } of changes) {
         this.#writtenKeys.add(name);
         const key = encodeRevision(main, sub, isDelete);
-        const { ignoreValue = false, ignoreLease = false } = this.#dependentPuts.get(name) ?? {};
-        this.#written.push({ key, value: this.#rows.get('key', key)!, ignoreValue, ignoreLease });
+        const op = this.#named.get(name);
+        const { ignoreValue, ignoreLease } = op?.requestPut ?? {};
+        const given = { key: op !== undefined, value: !ignoreValue, lease: !ignoreLease };
+        this.#written.push({ key, value: this.#rows.get('key', key)!, given });
       }
     };
   }
@@ -99,7 +103,11 @@ export class Trial {
     const isSingleDelete =
       txn.success.length === 1 && txn.success[0]!.requestDeleteRange?.rangeEnd.length === 0;
     const { revision } = this;
-    this.#dependentPuts.clear();
+    this.#named.clear();
+    for (const one of request.leaseRevoke ? [] : flatten(op)) {
+      const { requestPut: put, requestDeleteRange: range } = one;
+      if (put || range?.rangeEnd.length === 0) this.#named.set(latin1((put ?? range)!.key), one);
+    }
     this.#loadAll({ requestTxn: txn });
     try {
       applyTxn({ keys: this.#store, leases: this.#base.leases }, txn);
@@ -144,8 +152,6 @@ export class Trial {
 
   #loadAll({ requestPut, requestDeleteRange, requestTxn: txn }: RequestOp): void {
     if (requestPut) this.#load({ key: requestPut.key, rangeEnd: SINGLE_KEY });
-    if (requestPut?.ignoreValue || requestPut?.ignoreLease)
-      this.#dependentPuts.set(latin1(requestPut.key), requestPut);
     if (requestDeleteRange) this.#load(requestDeleteRange);
     if (!txn) return;
     for (const compare of txn.compare) {

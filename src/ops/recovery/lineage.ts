@@ -18,7 +18,7 @@ import type { SurvivingWal } from './merged-wal.ts';
 import { scanRecords } from './page-scan.ts';
 import type { Salvaged } from './salvage.ts';
 import {
-  compareRows,
+  compareRevision,
   compareWals,
   hasWritten,
   landmarksOf,
@@ -147,7 +147,7 @@ async function judgeDatabase(
 ): Promise<Stranger['verdict'] | undefined> {
   if (state.revision === 1) return undefined;
   const revision = Math.min(state.revision, reference.revision);
-  const relation = compareRows(await state.rowsAt(revision), await reference.rowsAt(revision));
+  const relation = compareRevision(await state.rowsAt(revision), await reference.rowsAt(revision));
   if (relation === 'different') return 'differs';
   if ([...provenWals].some(({ wal }) => leadsTo(wal, state.landmarks, state))) return undefined;
   // A backup that was edited offline equals the cluster up to the edit, which no WAL holds.

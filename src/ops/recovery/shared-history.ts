@@ -60,7 +60,7 @@ export function rowsAt(rows: BackendView, revision: number): Pair[] | undefined 
 }
 
 /** Compares the records of one revision. A compaction or damage may have removed some of them on either side. */
-export function compareRows(a: readonly Pair[], b: readonly Pair[]): Relation {
+export function compareRevision(a: readonly Pair[], b: readonly Pair[]): Relation {
   const positionOf = ({ key }: Pair): string => key.subarray(0, REVISION_SIZE).join();
   const others = new Map(b.map((row) => [positionOf(row), row.value]));
   const shared = a.filter((row) => others.has(positionOf(row)));

@@ -50,6 +50,16 @@ test('keeps an intact record whose lease came from a damaged one', async (t) => 
   assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.lease, 7n);
 });
 
+test('does not adapt the tombstone of a revocation to a damaged key', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(grant(7n), put('victim', 'a', 7n), ...puts(3), compact(4), put('pin', 'v'));
+  member.apply({ leaseRevoke: { id: 7n } }, put('last', 'v'));
+  const database = await member.commit();
+  database.write('V', database.indexOf('victim', mapDatabase(database).records[0]!.valueStart));
+  const { losses } = await plan(await member.directory({ database, firstIndex: 7 }));
+  assert.match(losses[0]!.message, /revision 7 contradicts the history/);
+});
+
 test('does not use the older meta page if the last commit contradicts a record that both share', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(put('victim', 'a'), ...puts(200), compact(100));
