@@ -35,7 +35,8 @@ const SUITES = {
   // Long versions of the same tests. Not part of the gate.
   soak: {
     budget: 180 * MINUTE,
-    includes: (folder, path) => folder === 'oracle' || /^crash.(server-kills|level-power)\./.test(path),
+    includes: (folder, path) =>
+      folder === 'oracle' || /^(?:cli.golden|crash.(?:server-kills|level-power))\./.test(path),
     environment: { ETCDKIT_SOAK: '1' },
   },
   // The server's oracle tests on the level engine. Not part of the gate.
@@ -82,6 +83,8 @@ process.once('exit', () => rmSync(temporary, { recursive: true, force: true }));
 // Some tests run the program as another user.
 chmodSync(temporary, 0o1777);
 Object.assign(process.env, { TMPDIR: temporary }, suite.environment);
+// `support/fixtures.ts` shares unpacked archives between processes. It needs GNU cp.
+if (process.platform === 'linux') process.env.ETCDKIT_TEST_CACHE = mkdtempSync(join(temporary, 'unpacked-'));
 // Extra certificates double the startup time of every Node process, and no test needs them.
 delete process.env.NODE_EXTRA_CA_CERTS;
 

@@ -1,6 +1,6 @@
 /** Files written by real etcd. fixtures/README.md describes them. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -29,11 +29,35 @@ export function unpacked(archive: string, inner = ''): string {
   }
   const target = join(unpackedRoot, basename(archive));
   if (!existsSync(target)) {
-    mkdirSync(target);
-    if (archive.endsWith('.tar.gz')) execFileSync('tar', ['-xzf', fixture(archive), '-C', target]);
-    else writeFileSync(join(target, basename(archive, '.gz')), gunzipSync(readFixture(archive)));
+    const cache = process.env['ETCDKIT_TEST_CACHE'];
+    if (cache === undefined) unpack(archive, target);
+    else execFileSync('cp', ['-a', cached(archive, cache), target]);
   }
   return join(target, inner);
+}
+
+function unpack(archive: string, target: string): void {
+  mkdirSync(target);
+  if (archive.endsWith('.tar.gz')) execFileSync('tar', ['-xzf', fixture(archive), '-C', target]);
+  else writeFileSync(join(target, basename(archive, '.gz')), gunzipSync(readFixture(archive)));
+}
+
+/** Unpacks an archive once for all processes of a suite. Preallocated zeros become holes, which are quick to copy. */
+function cached(archive: string, cache: string): string {
+  const target = join(cache, basename(archive));
+  if (existsSync(target)) return target;
+  const staging = mkdtempSync(`${target}-`);
+  try {
+    unpack(archive, join(staging, 'full'));
+    execFileSync('cp', ['-a', '--sparse=always', 'full', 'sparse'], { cwd: staging });
+    renameSync(join(staging, 'sparse'), target);
+  } catch (error) {
+    // Another process may have finished first.
+    if (!existsSync(target)) throw error;
+  } finally {
+    rmSync(staging, { recursive: true });
+  }
+  return target;
 }
 
 /** Returns the member directory written by the given etcd version. */

@@ -2,13 +2,24 @@
  * Golden tests: text files with command lines and their expected output. A case consists of lines that start with `$ `,
  * a `----` line, stdout, `[stderr]` followed by stderr (if not empty), and `[exit N]`. Lines between cases are
  * comments. The lines of a case run as one shell script in a separate directory with a copy of the fixtures, and with
- * `etcdkit` and `etcdutl` on the path.
+ * `etcdkit` and `etcdutl` on the path. The soak suite runs the scripts without the shortcuts below.
  */
 import { spawn } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, relative } from 'node:path';
+import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
+import { unpacked } from './fixtures.ts';
 import { ProgramRuns } from './program-runs.ts';
 
 /** Repository root, relative to `dist/test/support`. */
@@ -71,33 +82,48 @@ export function formatGolden(cases: readonly GoldenCase[]): string {
   return parts.join('');
 }
 
+/**
+ * Stands in for the program, and passes the call to a shared process, which avoids the startup cost. A command that has
+ * input, or that mixes stderr into stdout, gets a process of its own. Descriptor 9 leads to {@link answerCall}.
+ */
+const RELAY = `#!/bin/sh
+at=\${0%/bin/*}
+if ! [ /dev/fd/0 -ef /dev/null ] || [ /dev/fd/1 -ef /dev/fd/2 ]; then exec "$at/real/\${0##*/}" "$@"; fi
+printf '%s\\0' "$PWD" "$0" "$@" > "$at/words"
+env -0 > "$at/environment"
+echo >&9
+read -r code <&9
+cat "$at/stdout"
+cat "$at/stderr" >&2
+exit "$code"
+`;
+
+/** Matches a script with a background job. The shared process runs one command at a time. */
+const BACKGROUND = /(?<![&>])&(?![&\d-])/;
+/** Matches a command that unpacks a fixture. Copying the result is much faster. */
+const UNPACKING = /\btar -?xzf ((?:datadir|kubernetes|tail|wal)\/\S+\.tar\.gz)(?= *(?:&&|;|$))/gm;
+
 /** Runs one case and returns its output in golden file format, with nondeterministic parts masked. */
 export async function runGolden(script: string): Promise<string> {
   const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-golden-'));
   try {
-    const bin = join(scratch, 'bin');
     const work = join(scratch, 'work');
-    mkdirSync(bin);
     cpSync(join(ROOT, 'fixtures'), work, { recursive: true, dereference: true });
-    for (const name of ['etcdkit', 'etcdutl']) symlinkSync(join(ROOT, 'bin', 'etcdkit.js'), join(bin, name));
-    const result = await (isPlain(script)
-      ? runPlain(script, { bin, work })
-      : runScript(script, { bin, work }));
+    for (const folder of ['bin', 'real']) mkdirSync(join(scratch, folder));
+    for (const name of ['etcdkit', 'etcdutl']) {
+      symlinkSync(join(ROOT, 'bin', 'etcdkit.js'), join(scratch, 'real', name));
+      writeFileSync(join(scratch, 'bin', name), RELAY, { mode: 0o755 });
+    }
+    const isLiteral = process.env['ETCDKIT_SOAK'] === '1' || BACKGROUND.test(script);
+    const quick = (): string =>
+      script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path)}/.' .`);
+    const result = await (isLiteral
+      ? runScript(script, scratch, 'real')
+      : runScript(quick(), scratch, 'bin'));
     return mask(describeResult(result), work);
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
-}
-
-/** Matches a command that needs no shell. It runs in a shared process, which avoids the startup cost. */
-const PLAIN = /^(?:etcdkit|etcdutl)(?: (?:''|[\w./@=:,+-]+))*$/;
-/** Matches helper commands that keep no shell state and may surround a plain command. */
-const ASIDE = /^(?:tar|gunzip|zcat|mv|cp|ls|cat|mkdir) [^;&|`]*$/;
-
-/** Reports whether each line of the script can run independently. */
-function isPlain(script: string): boolean {
-  const lines = script.split('\n');
-  return lines.every((line) => PLAIN.test(line) || ASIDE.test(line)) && !script.includes('etcdkit serve');
 }
 
 let programRuns: Promise<ProgramRuns> | undefined;
@@ -108,28 +134,17 @@ function startPrograms(): Promise<ProgramRuns> {
   return ProgramRuns.start(join(folder, 'runs'));
 }
 
-async function runPlain(script: string, at: { bin: string; work: string }): Promise<Result> {
-  programRuns ??= startPrograms();
-  const all: Result = { stdout: '', stderr: '', exit: '' };
-  for (const line of script.split('\n')) {
-    const { stdout, stderr, exit } = PLAIN.test(line)
-      ? await runLine(await programRuns, line, at.work)
-      : await runScript(line, at);
-    all.stdout += stdout;
-    all.stderr += stderr;
-    all.exit = exit;
-  }
-  return all;
-}
-
-async function runLine(runs: ProgramRuns, line: string, directory: string): Promise<Result> {
-  const [programPath, ...argv] = line.split(' ').map((word) => (word === "''" ? '' : word));
-  const { exitCode, stdout, stderr } = await runs.run(argv, {
-    directory,
-    programPath,
-    limitMs: TIME_LIMIT_MS,
-  });
-  return { exit: String(exitCode), stdout: stdout.toString(), stderr };
+/** Runs the command that {@link RELAY} described in `scratch`, stores its output there, and returns its exit code. */
+async function answerCall(scratch: string): Promise<number> {
+  const read = (name: string): string[] => readFileSync(join(scratch, name), 'utf8').split('\0').slice(0, -1);
+  const [directory, programPath, ...argv] = read('words');
+  const environment = Object.fromEntries(
+    read('environment').map((pair) => pair.split(/=(.*)/s, 2) as [string, string]),
+  );
+  const runs = await (programRuns ??= startPrograms());
+  const ran = await runs.run(argv, { directory, programPath, environment, limitMs: TIME_LIMIT_MS });
+  for (const name of ['stdout', 'stderr'] as const) writeFileSync(join(scratch, name), ran[name]);
+  return ran.exitCode;
 }
 
 /** Stops the processes that {@link runGolden} started. */
@@ -144,22 +159,34 @@ interface Result {
   exit: string;
 }
 
-async function runScript(script: string, at: { bin: string; work: string }): Promise<Result> {
+/** Runs a script with the programs of one folder of `scratch`. */
+async function runScript(script: string, scratch: string, programs: 'bin' | 'real'): Promise<Result> {
   const { ETCDKIT_COMPAT: _, ...environment } = process.env;
-  const path = [at.bin, dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter);
+  const path = [join(scratch, programs), dirname(process.execPath), process.env['PATH'] ?? ''].join(
+    delimiter,
+  );
   const child = spawn('sh', ['-c', script], {
-    cwd: at.work,
+    cwd: join(scratch, 'work'),
     env: { ...environment, PATH: path, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', ...Array<'ignore'>(6).fill('ignore'), 'pipe'],
     timeout: TIME_LIMIT_MS,
   });
   const result: Result = { stdout: '', stderr: '', exit: '' };
   for (const name of ['stdout', 'stderr'] as const) {
-    child[name].setEncoding('utf8').on('data', (text: string) => {
+    child[name]!.setEncoding('utf8').on('data', (text: string) => {
       result[name] += text;
     });
   }
   return await new Promise((resolve, reject) => {
+    const calls = child.stdio.at(-1) as Duplex;
+    const fail = (error: Error): void => {
+      // The shared process has ended, so the next case needs a new one.
+      programRuns = undefined;
+      calls.destroy();
+      reject(error);
+    };
+    calls.on('data', () => void answerCall(scratch).then((code) => calls.write(`${code}\n`), fail));
+    calls.once('error', reject);
     child.once('error', reject);
     child.once('close', (code, signal) => resolve({ ...result, exit: String(code ?? signal) }));
   });

@@ -1,5 +1,6 @@
 /** Runs the program repeatedly in one process for `program-runs.ts`, to avoid the startup cost. */
-import { setMaxListeners } from 'node:events';
+import { randomUUID } from 'node:crypto';
+import { once, setMaxListeners } from 'node:events';
 import { run } from '../../src/cli/run.ts';
 
 // Each run adds its own signal listeners.
@@ -12,12 +13,32 @@ export interface Asked {
   directory?: string | undefined;
   /** Defaults to `etcdkit`. */
   programPath?: string | undefined;
+  /** If set, the bundle runs instead of the compiled sources, with these variables. */
+  environment?: Record<string, string> | undefined;
 }
 
-process.on('message', ({ argv, directory, programPath = 'etcdkit' }: Asked) => {
+const BUNDLE = new URL('../../bundle/main.js', import.meta.url);
+
+/** Runs the bundle's entry point, and waits until a process of its own would exit. */
+async function runBundle(argv: readonly string[], environment: Record<string, string>): Promise<number> {
+  process.argv = [process.execPath, ...argv];
+  for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name);
+  Object.assign(process.env, environment);
+  // A new query makes Node evaluate the entry point again. The chunks that it imports stay loaded.
+  await import(`${BUNDLE.href}?${randomUUID()}`);
+  process.channel!.unref();
+  await once(process, 'beforeExit');
+  process.channel!.ref();
+  return Number(process.exitCode);
+}
+
+process.on('message', ({ argv, directory, programPath = 'etcdkit', environment }: Asked) => {
   if (directory !== undefined) process.chdir(directory);
   const began = performance.now();
-  void run({ argv, programPath, environment: {} }).then((exitCode) => {
+  const running = environment
+    ? runBundle([programPath, ...argv], environment)
+    : run({ argv, programPath, environment: {} });
+  void running.then((exitCode) => {
     process.send!({ exitCode, tookMs: performance.now() - began });
   });
 });
