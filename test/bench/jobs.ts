@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, mkdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Build, program, type Tool } from '../oracle/cache.ts';
-import { QUICK } from '../oracle/healthy.ts';
+import { QUICK } from '../oracle/server.ts';
 import type { BenchCommand } from './measure.ts';
 import { copyWithZeroedLeaf, NO_SNAPSHOTS } from './recovery-inputs.ts';
 

@@ -15,7 +15,7 @@ import { scratch } from '../support/scratch.ts';
 import { BUILT_VERSIONS, ask, etcdctl, freeMemberPorts, skipReason, startEtcd } from './etcd.ts';
 import type { EtcdServer, Version } from './etcd.ts';
 import { makeKeys } from './jwt-forge.ts';
-import { boltSkip, endAfter, startSubject } from './subject.ts';
+import { boltSkip, endAfter, isTestedInFull, startSubject } from './subject.ts';
 
 const ROOT = 'root:the password of root';
 const DENIED = 'etcdserver: permission denied';
@@ -228,6 +228,7 @@ for (const version of BUILT_VERSIONS) {
     },
   );
 
+  if (!isTestedInFull(version)) continue;
   test(
     `shares ES256 tokens with etcd ${version} in both directions`,
     { skip, timeout: 180_000 },

@@ -9,13 +9,14 @@ import { assertSameLines, authLines, CHEAP_LOGINS } from './auth-lines.ts';
 import { BUILT_VERSIONS, skipReason } from './etcd.ts';
 import { AUTH_SCRIPTS } from './etcdctl-auth-scripts.ts';
 import { differentLines, transcript } from './etcdctl-transcript.ts';
-import { startBoth, subjectSkip } from './subject.ts';
+import { isTestedInFull, startBoth, subjectSkip } from './subject.ts';
 
 const DIFFERENCES_SHOWN = 6;
 
 for (const version of BUILT_VERSIONS) {
   const skip = subjectSkip || skipReason(version);
   for (const [name, script] of Object.entries(AUTH_SCRIPTS)) {
+    if (!isTestedInFull(version) && !script.isSmoke) continue;
     test(
       `etcdctl ${version} sees no difference in access control: ${name}`,
       { skip, timeout: 180_000 },

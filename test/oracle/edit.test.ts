@@ -20,7 +20,8 @@ import {
   startCluster,
   type Target,
 } from './etcd.ts';
-import { QUICK, serve, startQuick } from './healthy.ts';
+import { serve, startQuick } from './healthy.ts';
+import { QUICK } from './server.ts';
 
 const QUOTA = 1 << 20;
 const CHEAP_PASSWORDS = ['--bcrypt-cost=4'];

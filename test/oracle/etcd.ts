@@ -11,7 +11,7 @@ export { OracleError, VERSIONS, BUILT_VERSIONS, oracle, skipReason } from './cac
 export type { Tool, Version } from './cache.ts';
 export { bbolt, etcdctl, etcdutl, runTool, succeeded } from './tools.ts';
 export type { EtcdctlOptions, ToolOptions, ToolResult } from './tools.ts';
-export { freeMemberPorts, peerUrlOf, startCluster, startEtcd, untilHealthy } from './server.ts';
+export { freeMemberPorts, peerUrlOf, startAlone, startCluster, startEtcd, untilHealthy } from './server.ts';
 export type { EtcdServer, Ports, StartOptions } from './server.ts';
 
 const LONG_TIMEOUT_MS = 15 * 60_000;

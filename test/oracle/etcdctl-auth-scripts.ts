@@ -293,11 +293,11 @@ const root: Step[] = [
   run('user', 'list'),
 ];
 
-const FLAGS = { serverArgs: [CHEAP_LOGINS], isSmoke: true };
+const FLAGS = { serverArgs: [CHEAP_LOGINS] };
 
 export const AUTH_SCRIPTS: Readonly<Record<string, Script>> = {
-  users: { steps: users, ...FLAGS },
-  roles: { steps: roles, ...FLAGS },
+  users: { steps: users, ...FLAGS, isSmoke: true },
+  roles: { steps: roles, ...FLAGS, isSmoke: true },
   switched: { steps: switched, ...FLAGS },
   logins: { steps: logins, ...FLAGS },
   root: { steps: root, ...FLAGS },

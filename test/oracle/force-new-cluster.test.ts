@@ -20,7 +20,8 @@ import {
   startCluster,
   startEtcd,
 } from './etcd.ts';
-import { databaseIn, QUICK } from './healthy.ts';
+import { databaseIn } from './healthy.ts';
+import { QUICK } from './server.ts';
 
 const TESTED = ['3.5', '3.6', '3.7'] as const;
 const NAMES = ['a', 'b', 'c'];

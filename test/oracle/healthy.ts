@@ -8,22 +8,22 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { openDatabase } from '../../src/store/database.ts';
 import { readMarks } from '../../src/store/mvcc/marks.ts';
 import {
-  OracleError,
-  VERSIONS,
   ask,
   compactPhysically,
   endpointStatus,
   etcdctl,
   etcdutl,
   freeMemberPorts,
+  OracleError,
   parseEtcdJson,
   peerUrlOf,
   runLoad,
   runTool,
   snapshotSave,
+  startAlone,
   startCluster,
-  startEtcd,
   succeeded,
+  VERSIONS,
 } from './etcd.ts';
 import type { EtcdServer, Ports, StartOptions, Version } from './etcd.ts';
 
@@ -48,14 +48,11 @@ export interface Recipe {
   make: (kitchen: Kitchen) => Promise<void>;
 }
 
-/** Flags that let a single member elect itself within a fraction of a second. */
-export const QUICK = ['--heartbeat-interval=20', '--election-timeout=200'];
-
 export const databaseIn = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
 
 /** Starts a server for generating data, without fsync and with a fast election. */
 export function startQuick(version: Version, options: StartOptions): Promise<EtcdServer> {
-  return startEtcd(version, { unsafeNoFsync: true, ...options, args: [...QUICK, ...(options.args ?? [])] });
+  return startAlone(version, { unsafeNoFsync: true, ...options });
 }
 
 /** Starts a server, calls `use`, and stops the server. */

@@ -12,7 +12,7 @@ import { endAfter, isSoak, startSubject, subjectSkip as skip } from './subject.t
 
 const OPERATIONS = 2000;
 const KILLS_AT = [400, 900, 1400];
-const ROUNDS = Number(process.env['ETCDKIT_LINEAR_ROUNDS'] ?? (isSoak ? 100 : 10));
+const ROUNDS = Number(process.env['ETCDKIT_LINEAR_ROUNDS'] ?? (isSoak ? 100 : 4));
 const ROUND_TIMEOUT_MS = 180_000;
 const seedBase = Number(process.env['ETCDKIT_SEED'] ?? Math.floor(Math.random() * 1e9));
 

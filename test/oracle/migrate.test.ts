@@ -27,6 +27,7 @@ import {
   runLoad,
   skipReason,
   snapshotSave,
+  startAlone,
   startCluster,
   startEtcd,
   succeeded,
@@ -72,7 +73,7 @@ async function makeSource(
   const dataDir = join(folder, options.name);
   const ports = await freeMemberPorts();
   const { snapshotCount } = options;
-  const server = await startEtcd(version, {
+  const server = await startAlone(version, {
     dataDir,
     ports,
     unsafeNoFsync: true,
@@ -124,7 +125,7 @@ async function assertBoots(
 ): Promise<void> {
   for (const round of ['first', 'second']) {
     assertReady(await verdictOn(dataDir, to));
-    const server = await startEtcd(to, { dataDir, ports, ...(name ? { name } : {}) });
+    const server = await startAlone(to, { dataDir, ports, ...(name ? { name } : {}) });
     t.after(() => server.kill());
     assert.deepEqual(await keyState(server, state.revision), state, `${round} start`);
     const { stdout } = await ask(server, ['member', 'list']);
@@ -217,7 +218,7 @@ test('a killed member with a lagging commit index, 3.7 to 3.5', { skip }, async 
 test('finds no obstacles for 3.5 after `downgrade enable`', { skip }, async (t) => {
   const dataDir = join(folder, 'downgrading');
   const ports = await freeMemberPorts();
-  const server = await startEtcd('3.6', { dataDir, ports });
+  const server = await startAlone('3.6', { dataDir, ports });
   await runLoad(server, { kind: 'mixed', operations: 60, seed: 4 });
   await ask(server, ['downgrade', 'enable', '3.5']);
   await untilClusterVersion(server, '3.5');
@@ -235,7 +236,7 @@ test('a restored member, 3.7 to 3.5 and 3.5 to 3.7', { skip }, async (t) => {
   ] as const) {
     const source = await makeSource(from, { name: `restored-from-${from}` });
     const backup = join(folder, `${from}.db`);
-    const again = await startEtcd(from, { dataDir: source.dataDir, ports: source.ports });
+    const again = await startAlone(from, { dataDir: source.dataDir, ports: source.ports });
     await snapshotSave(again, backup);
     const state = await keyState(again);
     await again.stop();
@@ -255,14 +256,14 @@ test('a restored member, 3.7 to 3.5 and 3.5 to 3.7', { skip }, async (t) => {
 test('a separate WAL directory, 3.5 to 3.7 and back', { skip }, async (t) => {
   const [dataDir, walDir] = [join(folder, 'apart'), join(folder, 'apart-wal')];
   const ports = await freeMemberPorts();
-  const server = await startEtcd('3.5', { dataDir, walDir, ports });
+  const server = await startAlone('3.5', { dataDir, walDir, ports });
   await runLoad(server, { kind: 'mixed', operations: 60, seed: 5 });
   const state = await keyState(server);
   await server.stop();
   for (const version of ['3.7', '3.5'] as const) {
     await run(dataDir, version, { walDir, fixClusterVersion: true });
     assertReady(await verdictOn(dataDir, version, { walDir }));
-    const next = await startEtcd(version, { dataDir, walDir, ports });
+    const next = await startAlone(version, { dataDir, walDir, ports });
     t.after(() => next.kill());
     assert.deepEqual(await keyState(next, state.revision), state);
     await next.stop();
@@ -314,7 +315,7 @@ async function assertTailBoots(
   hash: number,
 ): Promise<void> {
   assertReady(await verdictOn(dataDir, version));
-  const server = await startEtcd(version, { dataDir });
+  const server = await startAlone(version, { dataDir });
   t.after(() => server.kill());
   assert.equal((await hashKv(server, 25)).hash, hash);
   await server.stop();

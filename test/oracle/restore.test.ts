@@ -9,6 +9,7 @@ import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { scratch } from '../support/scratch.ts';
 import {
   ask,
+  etcdctl,
   type EtcdServer,
   freeMemberPorts,
   getAll,
@@ -19,11 +20,10 @@ import {
   runLoad,
   skipReason,
   snapshotSave,
+  startAlone,
   startCluster,
-  startEtcd,
   type StartOptions,
   succeeded,
-  etcdctl,
   type Target,
   type Version,
   VERSIONS,
@@ -84,7 +84,7 @@ function sourceOf(version: Version): Promise<SourceCluster> {
 }
 
 async function makeSource(version: Version): Promise<SourceCluster> {
-  const server = await startEtcd(version, { dataDir: join(sourceDir, version) });
+  const server = await startAlone(version, { dataDir: join(sourceDir, version) });
   await runLoad(server, { kind: 'mixed', operations: 300, seed: 11 });
   const content = await contentOf(server);
   const snapshot = join(sourceDir, `${version}.db`);
@@ -94,7 +94,7 @@ async function makeSource(version: Version): Promise<SourceCluster> {
 }
 
 async function started(t: TestContext, version: Version, options: StartOptions): Promise<EtcdServer> {
-  const server = await startEtcd(version, options);
+  const server = await startAlone(version, options);
   t.after(() => server.kill());
   return server;
 }

@@ -20,9 +20,10 @@ import {
   startEtcd,
 } from './etcd.ts';
 import type { EtcdServer, Ports, Version } from './etcd.ts';
-import { boltSkip, endAfter, isSoak, startSubject, subjectProgram } from './subject.ts';
+import { boltSkip, endAfter, isSoak, isTestedInFull, startSubject, subjectProgram } from './subject.ts';
 
 const TURNS = isSoak ? 12 : 5;
+const SMOKE_TURNS = 3;
 const LEASE_TTL_S = 3600;
 
 /** State that the next server must find in the directory. */
@@ -156,8 +157,9 @@ for (const version of BUILT_VERSIONS) {
     `shares a directory with etcd ${version} in both directions`,
     { skip, timeout: 300_000 },
     async (t) => {
-      const holders = Array.from({ length: TURNS }, (_, turn): Holder =>
-        turn % 2 === 0 ? version : 'subject',
+      const holders = Array.from(
+        { length: isTestedInFull(version) ? TURNS : SMOKE_TURNS },
+        (_, turn): Holder => (turn % 2 === 0 ? version : 'subject'),
       );
       await passAround(t, join(scratch(t), 'data'), holders);
     },

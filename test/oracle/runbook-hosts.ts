@@ -15,8 +15,7 @@ import { projectRoot } from '../support/project.ts';
 import { program } from './cache.ts';
 import { freeMemberPorts, peerUrlOf, startEtcd } from './etcd.ts';
 import type { EtcdServer, Ports, StartOptions, Version } from './etcd.ts';
-import { QUICK } from './healthy.ts';
-import { STEADY } from './server.ts';
+import { QUICK, STEADY } from './server.ts';
 import { toolEnvironment } from './tools.ts';
 
 export const RUNBOOKS = join(projectRoot(), 'docs', 'recovery');

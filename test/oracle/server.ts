@@ -184,6 +184,14 @@ export function startEtcd(version: Version, options: StartOptions): Promise<Etcd
   return startServer(etcdProgram(version), options);
 }
 
+/** Flags that let a single member elect itself within a fraction of a second. */
+export const QUICK = ['--heartbeat-interval=20', '--election-timeout=200'];
+
+/** Starts the only member of a cluster, with a fast election. */
+export function startAlone(version: Version, options: StartOptions): Promise<EtcdServer> {
+  return startEtcd(version, { ...options, args: [...QUICK, ...(options.args ?? [])] });
+}
+
 /** Like `startEtcd`, for any program that takes etcd's flags. */
 export async function startServer(program: ServerProgram, options: StartOptions): Promise<EtcdServer> {
   for (let attempt = 1; ; attempt += 1) {

@@ -13,6 +13,7 @@ import { BUILT_VERSIONS, VERSIONS, etcdctl, etcdutl, skipReason, succeeded } fro
 import type { Version } from './etcd.ts';
 import { SINGLE_RECIPES, databaseIn } from './healthy.ts';
 import type { Sample } from './healthy.ts';
+import { isTestedInFull } from './subject.ts';
 
 const FORMATS = ['simple', 'json', 'fields', 'table'];
 /** Recipes whose databases differ most, with the formats in which their backups are compared. */
@@ -23,6 +24,9 @@ const KINDS: Record<string, readonly string[]> = {
   restored: ['simple'],
   tombstones: ['simple'],
 };
+
+/** Recipes for the versions that are not tested in full. */
+const SMOKE = ['mixed', 'tombstones'];
 
 /** etcdutl's JSON output. 3.5 has no version field. */
 interface Status {
@@ -97,13 +101,15 @@ async function compareFormats(path: string, formats: readonly string[]): Promise
 
 for (const version of VERSIONS) {
   for (const [kind, formats] of Object.entries(KINDS)) {
+    const isFull = isTestedInFull(version);
+    if (!isFull && !SMOKE.includes(kind)) continue;
     const { make } = SINGLE_RECIPES.find(({ name }) => name === `${kind} ${version}`)!;
     test(`status of ${kind} ${version}`, { skip: skipReason(version) }, async (t) => {
       const sample = async ({ path }: Sample): Promise<void> => {
         const isDirectory = statSync(path).isDirectory();
         const database = isDirectory ? databaseIn(path) : path;
         await compareNumbers(version, database);
-        if (!isDirectory) await compareFormats(database, formats);
+        if (!isDirectory) await compareFormats(database, isFull ? formats : ['table']);
       };
       await make({ folder: scratch(t), sample });
     });

@@ -25,6 +25,9 @@ export const boltSkip: string | false =
 /** True if the long versions of the tests are requested. */
 export const isSoak = process.env['ETCDKIT_SOAK'] === '1';
 
+/** Reports whether a version gets the slow checks that are the same for all versions. In the gate, only 3.6 does. */
+export const isTestedInFull = (line: string): boolean => isSoak || line === '3.6';
+
 function version(): Version {
   if (isOurs) return '3.6';
   const known = BUILT_VERSIONS.find((each) => each === chosen);

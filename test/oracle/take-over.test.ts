@@ -16,7 +16,17 @@ import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { readDatabaseRows } from '../support/database-rows.ts';
 import { openAt, putKeys, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
-import { ask, freeMemberPorts, getAll, hashKv, peerUrlOf, runLoad, skipReason, startEtcd } from './etcd.ts';
+import {
+  ask,
+  freeMemberPorts,
+  getAll,
+  hashKv,
+  peerUrlOf,
+  runLoad,
+  skipReason,
+  startAlone,
+  startEtcd,
+} from './etcd.ts';
 import { databaseIn, untilStorageVersion } from './healthy.ts';
 
 const TESTED = ['3.5', '3.6', '3.7'] as const;
@@ -72,7 +82,7 @@ for (const version of TAKEN_OVER) {
         const ports = await freeMemberPorts();
         const start = { dataDir, ports, name: NAME, snapshotCount: 100 };
         for (let round = 0; round < 2; round++) {
-          const server = await startEtcd(version, start);
+          const server = await startAlone(version, start);
           t.after(() => server.kill());
           const load = { kind: 'mixed' as const, seed: 11 + round, operations: 250, prefix: `r${round}/` };
           await runLoad(server, { ...load, users: false });
@@ -93,7 +103,7 @@ for (const version of TAKEN_OVER) {
           await assertSound(dataDir);
           const ours = await hashKV(dataDir, { revision: 0 }, plainContext());
 
-          const again = await startEtcd(version, start);
+          const again = await startAlone(version, start);
           t.after(() => again.kill());
           const after = await getAll(again);
           const keys = new Map(after.kvs.map(({ key, value }) => [key.toString(), value.toString()]));
@@ -147,7 +157,7 @@ for (const version of TESTED) {
       assert.equal(again.identity.memberId, member.identity.memberId);
       await putKeys(again, 'k', PUTS);
       await again.release();
-      const server = await startEtcd(version, { dataDir: ours, ports, name: NAME });
+      const server = await startAlone(version, { dataDir: ours, ports, name: NAME });
       t.after(() => server.kill());
       assert.equal((await getAll(server)).kvs.length, PUTS);
       await server.stop();
@@ -164,7 +174,7 @@ for (const [version, emulate] of [
   test(name, { skip }, async (t) => {
     const dataDir = join(scratch(t), 'data');
     const start = { dataDir, ports: await freeMemberPorts(), name: NAME };
-    const before = await startEtcd(version, start);
+    const before = await startAlone(version, start);
     t.after(() => before.kill());
     await ask(before, ['put', 'theirs', 'v']);
     await before.kill();
@@ -182,7 +192,7 @@ for (const [version, emulate] of [
     await member.release();
     await assertSound(dataDir);
     for (const by of [version, emulate]) {
-      const server = await startEtcd(by, start);
+      const server = await startAlone(by, start);
       t.after(() => server.kill());
       assert.equal((await getAll(server)).kvs.length, 2 * PUTS + 1);
       await server.stop();
@@ -217,7 +227,7 @@ for (const version of TESTED) {
     const start = { dataDir, ports, name: NAME };
     const acknowledged = new Map<string, number[]>();
     for (let round = 0; round < 3; round++) {
-      const server = await startEtcd(version, start);
+      const server = await startAlone(version, start);
       t.after(() => server.kill());
       const { kvs } = await getAll(server);
       const keys = new Set(kvs.map(({ key }) => key.toString()));
