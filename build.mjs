@@ -71,13 +71,11 @@ if (stampOf(buildStamp) !== sources) {
   const fresh = 'dist/bundle.new';
   rmSync(fresh, { recursive: true, force: true });
   const { build } = await import('esbuild');
-  await build({
-    entryPoints: {
-      main: 'dist/src/cli/main.js',
-      'sha256-worker': 'dist/src/bytes/sha256-worker.js',
-      'password-worker': 'dist/src/server/auth/password-worker.js',
-    },
-    outdir: fresh,
+  const workers = {
+    'sha256-worker': 'dist/src/bytes/sha256-worker.js',
+    'password-worker': 'dist/src/server/auth/password-worker.js',
+  };
+  const options = {
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -91,6 +89,14 @@ if (stampOf(buildStamp) !== sources) {
       js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
     },
     logLevel: 'warning',
+  };
+  await build({ ...options, entryPoints: { main: 'dist/src/cli/main.js', ...workers }, outdir: fresh });
+  // The crash tests start this program hundreds of times, and a bundle loads much faster.
+  rmSync('dist/test/victim', { recursive: true, force: true });
+  await build({
+    ...options,
+    entryPoints: { main: 'dist/test/crash/victim.js', ...workers },
+    outdir: 'dist/test/victim',
   });
   const old = 'dist/bundle.old';
   rmSync(old, { recursive: true, force: true });

@@ -8,7 +8,8 @@ import type { Readable } from 'node:stream';
 import { BIN, ROOT } from '../cli/program.ts';
 import type { Job } from './victim.ts';
 
-const VICTIM = fileURLToPath(new URL('./victim.js', import.meta.url));
+/** `victim.ts`, as `build.mjs` bundles it. */
+const VICTIM = fileURLToPath(new URL('../victim/main.js', import.meta.url));
 
 export interface Ending {
   code: number | null;

@@ -9,7 +9,7 @@ import { describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { copyFixture } from '../support/member-copy.ts';
-import { type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
+import { ALLOCATING, type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { beginAll, openAt, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
 
@@ -20,9 +20,9 @@ const PUTS = 12;
 async function runUnder(
   dataDir: string,
   fault: Fault | undefined,
-): Promise<{ keys: string[]; error: unknown; calls: number }> {
-  let calls = 0;
-  const disk = faultyDisk(fault, { disk: hastyDisk(), onCall: () => calls++ });
+): Promise<{ keys: string[]; error: unknown; calls: DiskCall[] }> {
+  const calls: DiskCall[] = [];
+  const disk = faultyDisk(fault, { disk: hastyDisk(), onCall: (call) => calls.push(call) });
   const keys: string[] = [];
   let error: unknown;
   try {
@@ -58,10 +58,14 @@ async function judge(dataDir: string, keys: readonly string[]): Promise<void> {
   assert.equal(damage, undefined, `${verdict}: ${damage?.message}`);
 }
 
-const FAULTS: ReadonlyArray<[name: string, at: (at: number) => Fault]> = [
+/**
+ * Faults, and the operations at which they differ from others. Only a write can fail in its middle, and a full disk has
+ * no effect until the next operation that needs space.
+ */
+const FAULTS: ReadonlyArray<[name: string, at: (at: number) => Fault, only?: readonly string[]]> = [
   ['fails once', (at) => ({ kind: 'fail once', at })],
-  ['fails once in its middle', (at) => ({ kind: 'fail once', at, isHalf: true })],
-  ['finds the disk full', (at) => ({ kind: 'fill up', at })],
+  ['fails once in its middle', (at) => ({ kind: 'fail once', at, isHalf: true }), ['write']],
+  ['finds the disk full', (at) => ({ kind: 'fill up', at }), ALLOCATING],
   ['finds the disk dead', (at) => ({ kind: 'go dead', at })],
 ];
 
@@ -70,7 +74,7 @@ for (const [what, plant] of [
   ['what etcd 3.6 left', (root: string) => copyFixture(root, '3.6', 'base')],
 ] as const) {
   describe(`survives a fault at each file operation in ${what}`, () => {
-    for (const [name, faultAt] of FAULTS) {
+    for (const [name, faultAt, only] of FAULTS) {
       test(name, async (t) => {
         const root = scratch(t);
         const base = plant(root);
@@ -84,7 +88,8 @@ for (const [what, plant] of [
         assert.equal(whole.keys.length, PUTS);
         const problems: string[] = [];
         let failed = 0;
-        for (let at = 1; at <= whole.calls; at++) {
+        for (const { number: at, operation } of whole.calls) {
+          if (only?.includes(operation) === false) continue;
           const { dataDir, keys, error } = await runIn(at, faultAt(at));
           try {
             if (error !== undefined) {

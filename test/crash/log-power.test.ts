@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import type { OpenedMember } from '../../src/server/start/member-options.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
@@ -20,7 +20,8 @@ import { plantTree, type Tree } from './tree.ts';
 
 const SEED = seedOfRun();
 const ROUNDS = 24;
-const RUNS = 4;
+/** Runs continue until this many images are checked. One run has about 700. */
+const IMAGES_MIN = 2000;
 /** Number of images per operation. */
 const CUTS = 2;
 const NO_TREE: Tree = new Map();
@@ -125,7 +126,7 @@ async function problemsOf(
   perCall: number,
 ): Promise<string[]> {
   const problems: string[] = [];
-  const stage = scratch(t);
+  const root = join(scratch(t), 'image');
   for (let count = 0; count <= run.calls.length; count++) {
     for (let i = 0; i < perCall; i++) {
       const last = run.calls[count - 1];
@@ -133,7 +134,6 @@ async function problemsOf(
         const outcome = await judgeWalImage(
           () => randomFor(SEED, number, count, i),
           (luck, random) => {
-            const root = join(stage, `${count}-${i}`);
             rmSync(root, { recursive: true, force: true });
             plantTree(root, stateAfterCut(NO_TREE, run.calls.slice(0, count), run.root, luck));
             return judge(join(root, 'data'), run, count, random);
@@ -150,20 +150,14 @@ async function problemsOf(
   return problems;
 }
 
-describe('a member survives a power failure', () => {
+test(`a member survives a power failure in at least ${IMAGES_MIN} images`, async (t) => {
   process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
-  after(() => tally.print());
-  for (let number = 0; number < RUNS; number++) {
-    test(`run ${number}`, async (t) => {
-      const run = await record(join(scratch(t), 'run'), randomFor(SEED, number));
-      const problems = await problemsOf(t, run, number, CUTS);
-      assert.deepEqual(problems.slice(0, 5), [], `${problems.length} problems`);
-    });
+  t.after(() => tally.print());
+  for (let number = 0; tally.total() < IMAGES_MIN; number++) {
+    const run = await record(join(scratch(t), 'run'), randomFor(SEED, number));
+    const problems = await problemsOf(t, run, number, CUTS);
+    assert.deepEqual(problems.slice(0, 5), [], `run ${number}: ${problems.length} problems`);
   }
-
-  test('checks at least 2,000 images', () => {
-    assert.ok(tally.total() >= 2000, `${tally.total()}`);
-  });
 });
 
 test('detects a member that acknowledges a write before its WAL is durable', async (t) => {

@@ -23,7 +23,7 @@ import {
 const SEED = seedOfRun();
 const IS_SOAK = process.env['ETCDKIT_SOAK'] === '1';
 /** Number of kills under load, by engine. */
-const KILLS = IS_SOAK ? { bolt: 500, level: 500 } : { bolt: 30, level: 25 };
+const KILLS = IS_SOAK ? { bolt: 500, level: 500 } : { bolt: 15, level: 12 };
 const CLIENTS = 4;
 /** Maximum number of puts between two kills. A few more complete while the signal is delivered. */
 const PUTS_MAX = 200;

@@ -95,19 +95,31 @@ const NOT_DAMAGE = new Set([
   'bolt.big-endian',
 ]);
 
+/** Draws that are tried first, because each reached a new code. The test prints the current list. */
+const USEFUL_DRAWS = [
+  0, 1, 2, 6, 10, 15, 17, 19, 21, 26, 28, 30, 33, 35, 38, 52, 73, 87, 93, 95, 111, 131, 158, 167, 196, 198,
+  514, 772, 1134,
+];
+
 test('the advice holds for every finding code', async (t) => {
   const isChecked = (code: string): boolean => /^(?:agreement|bolt|log|mvcc|schema|snap|wal)\./.test(code);
   const missing = new Set(Object.keys(CODES).filter((code) => isChecked(code) && !NOT_DAMAGE.has(code)));
-  const checkIfNew = async (damaged: Damaged): Promise<void> => {
+  const checkIfNew = async (damaged: Damaged): Promise<boolean> => {
     const report = await verifySnapshot(damaged.path, {}, plainContext());
     const codes = report.findings.filter(({ severity }) => severity !== 'note').map(({ code }) => code);
-    if (codes.filter((code) => missing.delete(code)).length > 0) await check(damaged, report);
+    const isNew = codes.filter((code) => missing.delete(code)).length > 0;
+    if (isNew) await check(damaged, report);
     rmSync(damaged.path, { recursive: true, force: true });
+    return isNew;
   };
   for await (const damaged of damagedByHand(t)) await checkIfNew(damaged);
   const members = await originals(t);
   // A fixed seed, so that the same codes are reached in every run.
-  for (let draw = 0; draw < 1500 && missing.size > 0; draw++)
-    await checkIfNew(damagedBySeed(members, randomFor(1, draw), folder));
+  const useful: number[] = [];
+  for (const draw of new Set([...USEFUL_DRAWS, ...Array(1500).keys()])) {
+    if (missing.size === 0) break;
+    if (await checkIfNew(damagedBySeed(members, randomFor(1, draw), folder))) useful.push(draw);
+  }
+  t.diagnostic(`useful draws: ${useful.join(', ')}`);
   assert.deepEqual([...missing], []);
 });

@@ -107,7 +107,7 @@ export type Fault =
   /** With `isHalf`, a write stores half of its bytes. */
   | { kind: 'kill'; at: number; isHalf?: boolean };
 
-const ALLOCATING: readonly Operation[] = ['create', 'write', 'makeDirectory', 'link', 'truncate'];
+export const ALLOCATING: readonly Operation[] = ['create', 'write', 'makeDirectory', 'link', 'truncate'];
 /** Operations that take effect before they report a failure. */
 const FAILING_LATE: readonly Operation[] = ['close', 'sync', 'syncDirectory'];
 /** System call names for messages, where they differ from the operation name. */
