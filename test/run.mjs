@@ -1,4 +1,4 @@
-// Runs one suite with Node's test runner: `node test/run.mjs unit|oracle|seeded|soak|level [name part…]`. Fails if a
+// Runs one suite with Node's test runner: `node test/run.mjs unit|oracle|seeded|release|soak|level [name part…]`. Fails if a
 // test fails, if a file has no test, or if the suite took twice its time budget. Warns if it exceeded the budget. The
 // last line is machine-readable: `N passed, N failed, N skipped`.
 import {
@@ -20,7 +20,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const MINUTE = 60;
 /** Multiple of the budget at which a suite fails. Budgets assume two idle cores; slow machines need 1.5 times that. */
 const SLOWEST = 2;
-const SPECIAL = ['oracle', 'fuzz', 'crash', 'hostile', 'bench', 'soak'];
+const SPECIAL = ['oracle', 'fuzz', 'crash', 'hostile', 'release', 'bench', 'soak'];
 const SUITES = {
   // Many unit tests wait for timers, so it takes three processes to keep two cores busy. The files of a folder share a
   // process, because loading the modules takes longer than most of the tests.
@@ -32,6 +32,8 @@ const SUITES = {
   },
   oracle: { budget: 20 * MINUTE, includes: (folder) => folder === 'oracle' },
   seeded: { budget: 20 * MINUTE, includes: (folder) => ['fuzz', 'crash', 'hostile'].includes(folder) },
+  // The binary, the image and the HTML report, tested with the programs that use them.
+  release: { budget: 4 * MINUTE, includes: (folder) => folder === 'release' },
   // Long versions of the same tests. Not part of the gate.
   soak: {
     budget: 180 * MINUTE,

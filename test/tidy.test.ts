@@ -179,6 +179,7 @@ test('every test mirrors a source file or is in a test-only folder', () => {
     'oracle/',
     'crash/',
     'hostile/',
+    'release/',
     'bench/',
     'support/',
     'tidy.test.ts',
