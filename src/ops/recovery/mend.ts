@@ -7,7 +7,7 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { type FoundRecord, RecordsView } from './found-record.ts';
+import { type FoundRecord, partitionPoint, RecordsView } from './found-record.ts';
 import { appendRange, type RevisionRange, subtractRanges } from './ranges.ts';
 import type { RecordSet } from './record-set.ts';
 
@@ -56,8 +56,9 @@ export function unknownRevisions(
 export function lostRevisions(records: readonly FoundRecord[], after: number, upTo: number): RevisionRange[] {
   const lost: RevisionRange[] = [];
   let expected = Math.max(after, 1) + 1;
-  for (const [i, { main, sub, isRevisionEnd }] of records.entries()) {
-    if (main <= after || main > upTo) continue;
+  for (let i = partitionPoint(records, ({ main }) => main <= after); i < records.length; i++) {
+    const { main, sub, isRevisionEnd } = records[i]!;
+    if (main > upTo) break;
     const previous = records[i - 1];
     appendRange(lost, expected, main - 1);
     const isInSequence = sub === (previous?.main === main ? previous.sub + 1 : 0);

@@ -35,7 +35,11 @@ export class KeyTable {
 
   readonly #stride: number;
   readonly #chunks: Chunk[] = [];
-  #slots = new Uint32Array(FIRST_SLOTS); // record number + 1; 0 is empty
+  /**
+   * The low bits of a slot hold the record number + 1, or 0 if it is empty. The other bits repeat the first hash, so
+   * that a probe rarely has to load the record of another key.
+   */
+  #slots = new Int32Array(FIRST_SLOTS);
   readonly #seed1: number;
   readonly #seed2: number;
 
@@ -43,8 +47,8 @@ export class KeyTable {
   constructor(recordWords: number) {
     this.#stride = recordWords;
     const seeds = randomBytes(8);
-    this.#seed1 = seeds.readUInt32LE(0);
-    this.#seed2 = seeds.readUInt32LE(4);
+    this.#seed1 = seeds.readInt32LE(0);
+    this.#seed2 = seeds.readInt32LE(4);
   }
 
   /** Points `words`, `floats` and `at` to the record of the key `bytes[start, end)`, and creates it if necessary. */
@@ -64,17 +68,18 @@ export class KeyTable {
       hash2 = Math.imul(hash2 + bytes[i]!, LANE_2);
     }
     hash1 = mix(hash1 ^ (end - start));
-    hash2 = mix(hash2 + (end - start));
+    hash2 = mix((hash2 + (end - start)) | 0);
 
-    const mask = this.#slots.length - 1;
+    const slots = this.#slots;
+    const mask = slots.length - 1;
     let slot = hash1 & mask;
-    for (let number = this.#slots[slot]!; number !== 0; number = this.#slots[slot]!) {
-      this.#select(number - 1);
-      if (this.words[this.at] === hash1 && this.words[this.at + 1] === hash2) {
+    for (let entry = slots[slot]!; entry !== 0; entry = slots[(slot = (slot + 1) & mask)]!) {
+      if (((entry ^ hash1) & ~mask) !== 0) continue;
+      this.#select((entry & mask) - 1);
+      if (this.words[this.at] === hash1 >>> 0 && this.words[this.at + 1] === hash2 >>> 0) {
         this.isNew = false;
         return;
       }
-      slot = (slot + 1) & mask;
     }
     this.#add(hash1, hash2, slot);
   }
@@ -92,23 +97,24 @@ export class KeyTable {
       const words = new Uint32Array(CHUNK_RECORDS * this.#stride);
       this.#chunks.push({ words, floats: new Float64Array(words.buffer) });
     }
-    this.#slots[slot] = id + 1;
-    if (this.size * 4 > this.#slots.length * 3) this.#rehash(hash1);
     this.#select(id);
     this.words[this.at] = hash1;
     this.words[this.at + 1] = hash2;
+    this.#slots[slot] = (hash1 & -this.#slots.length) | (id + 1);
     this.isNew = true;
+    if (this.size * 4 > this.#slots.length * 3) this.#rehash();
   }
 
-  /** Doubles the size of the hash table. `newestHash` is the hash of the newest record, which is not stored yet. */
-  #rehash(newestHash: number): void {
-    const slots = new Uint32Array(this.#slots.length * 2);
+  /** Doubles the size of the hash table. The newest record stays selected. */
+  #rehash(): void {
+    const slots = new Int32Array(this.#slots.length * 2);
     const mask = slots.length - 1;
     for (let id = 0; id < this.size; id++) {
       this.#select(id);
-      let slot = (id === this.size - 1 ? newestHash : this.words[this.at]!) & mask;
+      const hash = this.words[this.at]!;
+      let slot = hash & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
-      slots[slot] = id + 1;
+      slots[slot] = (hash & ~mask) | (id + 1);
     }
     this.#slots = slots;
   }
@@ -130,5 +136,5 @@ function mix(hash: number): number {
   mixed = Math.imul(mixed, 0x85ebca6b);
   mixed ^= mixed >>> 13;
   mixed = Math.imul(mixed, 0xc2b2ae35);
-  return (mixed ^ (mixed >>> 16)) >>> 0;
+  return mixed ^ (mixed >>> 16);
 }
