@@ -4,6 +4,7 @@ import { READ_UNIT } from '../../bytes/bad-sectors.ts';
 import { compareBytes } from '../../bytes/order.ts';
 import { readAt, type Source } from '../../bytes/source.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
+import type { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Doubt, SourceCount } from './losses.ts';
 
@@ -12,6 +13,8 @@ export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {
   /** The file that holds the values. Records from a WAL are held in memory. */
   source?: Source;
   sectors?: BadSectors;
+  /** The records of the file without their user values, so that indexing them needs no second pass over the file. */
+  heads?: KeyArena;
   /** Outcome of the check of the file's SHA-256. */
   digest?: 'good' | 'wrong' | 'absent';
 }
@@ -27,6 +30,9 @@ export interface FoundRecord extends RecordPosition {
   /** Location of the encoded KeyValue in the origin's file. */
   offset: number;
   size: number;
+  /** Location in the origin's `heads`. */
+  headAddress: number;
+  headSize: number;
   /** The encoded KeyValue, if it is not in a file. */
   bytes: Uint8Array | undefined;
   /** Bit set of the trees that hold a record at this revision. */
@@ -52,6 +58,8 @@ export function newRecord(
     origin,
     offset: isHeld ? 0 : unboxed(value.offset),
     size: isHeld ? value.length : unboxed(value.size),
+    headAddress: 0,
+    headSize: 0,
     bytes: isHeld ? value : undefined,
     holders: 0,
     isRevisionEnd: undefined,
@@ -69,6 +77,11 @@ export function comparePositions(
 /** Returns the encoded KeyValue of a record. */
 export function readRecord({ bytes, origin, offset, size }: FoundRecord): Uint8Array {
   return bytes ?? readAt(origin.source!, offset, size);
+}
+
+/** Like `readRecord`, but reads no file. The user value may be left out. */
+export function headOf({ bytes, origin, headAddress, headSize }: FoundRecord): Uint8Array {
+  return bytes ?? origin.heads!.view(headAddress, headSize);
 }
 
 /** Returns the index of the first item for which `isBefore` is false. It must be true for a prefix of the items. */

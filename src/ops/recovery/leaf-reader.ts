@@ -2,6 +2,7 @@
 import { ELEMENT_SIZE, HEADER_SIZE } from '../../format/bolt/layout.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
+import { valueFieldSize, withoutValue } from '../../store/mvcc/key-value.ts';
 import { RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
 import { comparePositions, type FoundRecord, newRecord, type RecordOrigin } from './found-record.ts';
 
@@ -71,7 +72,24 @@ export class LeafReader {
     if (sectors?.overlaps(offset, size)) return undefined;
     const record = newRecord(view, this.#origin, { offset, size });
     if (digest !== 'good' && hasZeroSector(bytes, valueStart, record)) record.doubt = 'zero-sector';
+    this.#keepHead(record, bytes, valueStart);
     return record;
+  }
+
+  /** Stores the record that was just decoded from `bytes[start]`, without its user value. */
+  #keepHead(record: FoundRecord, bytes: Uint8Array, start: number): void {
+    const { heads } = this.#origin;
+    if (!heads) return;
+    const { valueStart, valueEnd, hasLease } = this.#view;
+    // The value is the last field, unless a lease follows it.
+    if (hasLease || valueStart === valueEnd) {
+      const head = withoutValue(bytes.subarray(start, start + record.size));
+      record.headSize = head.length;
+      record.headAddress = heads.add(head, 0, head.length);
+    } else {
+      record.headSize = valueStart - valueFieldSize(valueEnd - valueStart) - start;
+      record.headAddress = heads.add(bytes, start, start + record.headSize);
+    }
   }
 }
 

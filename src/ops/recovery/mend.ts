@@ -3,17 +3,17 @@
  * compacted at the last revision that a loss affects. The newest record of every key is kept.
  */
 import type { Pacer } from '../../bytes/pacer.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
-import type { RecordView } from '../../store/mvcc/record.ts';
-import { eachRecord } from '../../store/mvcc/records.ts';
-import { type FoundRecord, partitionPoint, RecordsView } from './found-record.ts';
+import { RecordView } from '../../store/mvcc/record.ts';
+import { malformedRecord } from '../../store/mvcc/records.ts';
+import { type FoundRecord, headOf, partitionPoint } from './found-record.ts';
 import { appendRange, type RevisionRange, subtractRanges } from './ranges.ts';
 import type { RecordSet } from './record-set.ts';
 
+const RECORDS_PER_PACER_CHECK = 256;
+
 export interface MendJob {
   set: RecordSet;
-  others: BackendView;
   /** Revision of the result. Later records are dropped. */
   revision: number;
   /** Revision of the cluster's last compaction, or −1. */
@@ -86,21 +86,23 @@ export async function mend(job: MendJob): Promise<Mended> {
   /** The key id of each record, or −1 for a record that is ignored. */
   const ids = new Int32Array(records.length);
   const newest: FoundRecord[] = [];
-  let at = 0;
-  await eachRecord(new RecordsView(records, job.others), { pacer }, (view, { value }) => {
+  const view = new RecordView();
+  for (let at = 0; at < records.length; at++) {
+    if (at % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
     const record = records[at]!;
-    const id = keys.find(value, view.keyStart, view.keyEnd);
+    const head = decodeHead(record, view);
+    const id = keys.find(head, view.keyStart, view.keyEnd);
     const isOld = record.main <= job.compactRevision;
     // A record that the compaction deleted shows that the earlier records of its key are obsolete too.
     if (set.isCompacted(record)) view.isTombstone = true;
     // A stale or damaged page must not override a record that is known to have survived the compaction.
     if (isOld && id !== -1 && !hasSurvived(record) && hasSurvived(newest[id]!)) {
-      ids[at++] = -1;
-      return;
+      ids[at] = -1;
+      continue;
     }
     if (isOld && !isProvenLive(record) && record.doubt !== 'page-scan') record.doubt ??= 'may-be-deleted';
     // A compaction deletes the records of a key from the oldest, so those that it has left are consecutive.
-    const isSuccessor = isOld && id !== -1 && [record, newest[id]!].every(isKept);
+    const isSuccessor = isOld && id !== -1 && isKept(record) && isKept(newest[id]!);
     if (isSuccessor && !followsHistory(view, keys, id))
       [record.doubt, contradictedRevision] = ['history', record.main];
     if (!isOld && !followsHistory(view, keys, id)) {
@@ -108,11 +110,11 @@ export async function mend(job: MendJob): Promise<Mended> {
       if (record.main < firstHole && !view.isEmpty)
         [record.doubt, contradictedRevision] = ['history', record.main];
     }
-    if (id === -1) keys.add(view, value, view.keyStart, view.keyEnd);
+    if (id === -1) keys.add(view, head, view.keyStart, view.keyEnd);
     else keys.append(view, id);
     ids[at] = id === -1 ? keys.idCount - 1 : id;
-    newest[ids[at++]!] = record;
-  });
+    newest[ids[at]!] = record;
+  }
 
   const kept = records.filter((record, i) => {
     const { main, sub, isTombstone } = record;
@@ -123,6 +125,17 @@ export async function mend(job: MendJob): Promise<Mended> {
   });
   for (let id = 0; id < keys.idCount; id++) keys.compact(id, compactRevision, { add() {} });
   return { records: kept, keys, newest, compactRevision, lost, unknown, contradictedRevision };
+}
+
+/** Decodes a record into `view`, and returns the bytes to which the positions in the view refer. */
+function decodeHead(record: FoundRecord, view: RecordView): Uint8Array {
+  const head = headOf(record);
+  const problem = view.decodeValue(head, 0, head.length);
+  if (problem) throw malformedRecord(problem);
+  view.main = record.main;
+  view.sub = record.sub;
+  view.isTombstone = record.isTombstone;
+  return head;
 }
 
 /** Returns whether a record continues the earlier records of its key, which has `id` in the index or is new. */

@@ -11,6 +11,7 @@ import { canFollow, findPins, type Pin } from '../../check/retrace/pins.ts';
 import { retrace } from '../../check/retrace/retrace.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';
 import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
@@ -79,7 +80,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
 
   const revision =
     job.revisionMax >= compactRevision ? Math.min(tip.revision, job.revisionMax) : tip.revision;
-  const mended = await mend({ set, others: small.rows, revision, compactRevision, confirmed, pacer });
+  const mended = await mend({ set, revision, compactRevision, confirmed, pacer });
   const rows = new Overlay(new RecordsView(mended.records, small.rows));
   for (const mark of mended.compactRevision > 0 ? [SCHEDULED_KEY, FINISHED_KEY] : [])
     rows.put('meta', Buffer.from(mark), encodeMark(mended.compactRevision));
@@ -137,7 +138,7 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
   for (const database of job.databases.slice(0, DATABASES_MAX)) {
     const { name: path, file: source, sectors, digest, pageSize } = database;
     const paged = { source: database.lenient, pageSize, pacer };
-    const origin = { path, source, sectors, digest };
+    const origin = { path, source, sectors, digest, heads: new KeyArena() };
     const usedPages = new Uint8Array(Math.ceil(source.size / pageSize));
     const { trees, by } = await treesOf(database, () => scanRoots(paged));
     // A tree without its compaction marks cannot show which records are missing, so the previous one is read too.
