@@ -84,7 +84,8 @@ export async function* retrace(job: RetraceJob): AsyncGenerator<ConfirmedWindow>
     const isReached = pin
       ? trial?.revision === pin.revision && (isExact || isProvable(certainties))
       : isExact;
-    const settled = trial && isReached ? history.settle(trial) : undefined;
+    const isAssumed = !isExact && [...certainties].some((certainty) => certainty !== 'certain');
+    const settled = trial && isReached ? history.settle(trial, isAssumed) : undefined;
     if (settled) yield { steps, records: settled.records, isExact };
     else if (pin) await history.skipTo(pin.revision);
     if (!settled?.isTrialValid || index >= trialEnd) trial = undefined;
@@ -166,8 +167,11 @@ class History implements TrialBase {
     }
   }
 
-  /** Compares a trial's records with the stored ones, and adds them. Returns undefined if they contradict. */
-  settle(trial: Trial): { records: RetracedRecord[]; isTrialValid: boolean } | undefined {
+  /**
+   * Compares a trial's records with the stored ones, and adds them. Returns undefined if they contradict. A trial that
+   * has assumed an outcome cannot correct a record, because the assumption may be the error.
+   */
+  settle(trial: Trial, isAssumed: boolean): { records: RetracedRecord[]; isTrialValid: boolean } | undefined {
     const stored = new Map<string, Pair>();
     for (const { key, value } of this.#storedUpTo(trial.revision))
       stored.set(latin1(key, 0, REVISION_SIZE), { key: new Uint8Array(key), value: new Uint8Array(value) });
@@ -177,7 +181,8 @@ class History implements TrialBase {
     const matches = pairs.map(({ row, old }) => old && compareRecords(row, old));
     const wrongKeyCount = stored.size - matches.filter((match) => match && match !== 'key').length;
     const isUndecided = pairs.some(({ row }, at) => matches[at] === 'key' && !row.given.key);
-    if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided) {
+    const isRefuted = isAssumed && matches.some((match) => match === 'key' || match === 'value');
+    if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided || isRefuted) {
       for (const row of stored.values()) this.#index(row);
       this.#isFromStart = false;
       this.#lastHole = this.#revision = trial.revision;

@@ -50,6 +50,17 @@ test('keeps an intact record whose lease came from a damaged one', async (t) => 
   assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.lease, 7n);
 });
 
+test('does not replace a value by that of a transaction whose outcome is assumed', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('key', 'old'), put('pin', 'v'), swap('key', 'failed', 0), swap('key', 'right', 2));
+  member.apply(...puts(3), compact(6), put('victim', 'a'), put('victim', 'b'), put('last', 'v'));
+  const database = await member.commit();
+  database.write('V', database.indexOf('victim', mapDatabase(database).records.at(-3)!.valueStart));
+  const output = join(scratch(t), 'rescued.db');
+  await recover([await member.directory({ database, firstIndex: 4 })], { output }, plainContext());
+  assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.value, 'right');
+});
+
 test('does not adapt the tombstone of a revocation to a damaged key', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(grant(7n), put('victim', 'a', 7n), ...puts(3), compact(4), put('pin', 'v'));
