@@ -15,6 +15,17 @@ export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string
   return latin1Slice.call(bytes, start, end);
 }
 
+/** Longest key that `fromLatin1` copies in a loop, which is faster than a call into Node for revision keys. */
+const SHORT_SIZE_MAX = 32;
+
+/** Reverses {@link latin1}. */
+export function fromLatin1(name: string): Buffer {
+  if (name.length > SHORT_SIZE_MAX) return Buffer.from(name, 'latin1');
+  const bytes = Buffer.allocUnsafe(name.length);
+  for (let i = 0; i < name.length; i++) bytes[i] = name.charCodeAt(i);
+  return bytes;
+}
+
 /** Comparator for ids or `latin1` strings. */
 export function ascending<T extends string | bigint>(a: T, b: T): number {
   return a < b ? -1 : Number(a > b);

@@ -3,7 +3,7 @@
  * copying. A slab stays alive until all its allocations are unused.
  */
 
-const PIECE_SIZE = 1 << 14;
+const PIECE_SIZE = 1 << 16;
 /** Larger allocations get their own buffer, which limits the waste at the end of a slab. */
 const SHARED_MAX = PIECE_SIZE / 8;
 

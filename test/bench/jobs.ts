@@ -130,6 +130,18 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
       (name) => `--${name}-urls=http://127.0.0.1:0`,
     ),
   );
+  const replay = (name: string, ...flags: string[]): Job => ({
+    name: `${name} from a WAL of 100,000 writes (theirs: the start of etcd)`,
+    ours: { ...ours('recover', 'recover', dataDir, ...flags), prepare: withUnapplied },
+    theirs: {
+      label: 'etcd 3.6',
+      file: 'sh',
+      args: ['-c', UNTIL_READY, join(scratch, 'log'), etcd.file, ...etcd.args],
+      prepare: withUnapplied,
+    },
+    target: 1,
+    targetBytes: undefined,
+  });
 
   return [
     {
@@ -240,18 +252,8 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
       target: 3,
       targetBytes: 250 * MB,
     },
-    {
-      name: 'recover from a WAL of 100,000 writes (theirs: the start of etcd)',
-      ours: { ...ours('recover', 'recover', dataDir, '-o', rescued), prepare: withUnapplied },
-      theirs: {
-        label: 'etcd 3.6',
-        file: 'sh',
-        args: ['-c', UNTIL_READY, join(scratch, 'log'), etcd.file, ...etcd.args],
-        prepare: withUnapplied,
-      },
-      target: 1,
-      targetBytes: undefined,
-    },
+    replay('recover, plan only,'),
+    replay('recover -o', '-o', rescued),
     bundle('bundle verify'),
     bundle('bundle verify without content and schema', '--layers', 'file,pages,log'),
     {

@@ -1,5 +1,5 @@
 /** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
-import { latin1 } from '../../bytes/order.ts';
+import { fromLatin1, latin1 } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { describeAmbiguous } from '../../check/member-replay.ts';
 import { resolveUntil } from '../../check/until.ts';
@@ -117,5 +117,5 @@ async function rollBack(base: RecoveryBase, { wal, goal, pacer }: AdvanceJob): P
 export function* addedRecords({ base, rows }: Advanced): Generator<Pair> {
   const first = latin1(encodeRevision(base.revision + 1, 0));
   for (const [name, value] of rows.edits().get('key')?.rows ?? [])
-    if (value && name >= first) yield { key: Buffer.from(name, 'latin1'), value };
+    if (value && name >= first) yield { key: fromLatin1(name), value };
 }

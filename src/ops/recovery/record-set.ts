@@ -171,7 +171,7 @@ async function readLeaves(
   const bucket = bolt.bucket('key');
   const records: FoundRecord[] = [];
   const holes: RevisionRange[] = [];
-  if (!bucket) return { records, holes: [{ first: 1, last: Infinity }] };
+  if (!bucket || tree.isStale) return { records, holes: [{ first: 1, last: Infinity }] };
   const lostKey = new RecordView();
   let holeStart: number | undefined;
   /** Begins a hole. `key` is the first revision key in it, if that is known. */

@@ -26,7 +26,7 @@ import { scanRecords, scanRoots } from './page-scan.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from './ranges.ts';
 import { COVERAGES_MAX, RecordSet } from './record-set.ts';
 import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
-import { byRecency, type StateTree } from './tree.ts';
+import { byRecency, type StateTree, withStaleMark } from './tree.ts';
 
 export interface SalvageJob {
   /** The databases, newest first. */
@@ -183,10 +183,12 @@ function lastCredibleRevision(records: readonly FoundRecord[]): number {
 
 /** Returns the trees of a file, newest first, and how the newest one was found. */
 async function treesOf(
-  { live, older, isRootCertain }: SurvivingDatabase,
+  { live, older, isRootCertain, damage }: SurvivingDatabase,
   scan: () => Promise<StateTree[]>,
 ): Promise<{ trees: StateTree[]; by: RecordOrigin['by'] }> {
-  const reachable = [live, older].filter((tree) => tree !== undefined);
+  const reachable = [live && damage ? withStaleMark(live, older) : live, older].filter(
+    (tree) => tree !== undefined,
+  );
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
   const scanned = await scan();
   const isNewer = !isRootCertain && (scanned[0]?.index ?? -1) > (reachable[0]?.index ?? -1);

@@ -26,6 +26,8 @@ export interface StateTree {
   revision: number;
   /** Whether the newest records are unreadable, so that `revision` is too low. */
   isOpenEnded: boolean;
+  /** Whether bucket `key` leads to the pages of an older commit, so that its records are left to the page scan. */
+  isStale?: boolean;
   /** Revisions of the last compaction that began and the last one that finished, or −1. */
   compactRevision: number;
   finishedRevision: number;
@@ -84,6 +86,12 @@ function lastRecordOf(source: Source): { revision: number; isOpenEnded: boolean 
     if (records.length > 0) return { revision: records.at(-1)!.main, isOpenEnded };
   }
   return { revision: 0, isOpenEnded };
+}
+
+/** Marks the live tree of a damaged file as stale if the previous commit has newer records. */
+export function withStaleMark(live: StateTree, older: StateTree | undefined): StateTree {
+  if (!older || live.isOpenEnded || older.revision <= live.revision) return live;
+  return { ...live, isStale: true, isOpenEnded: true, revision: Math.max(live.compactRevision, 1) };
 }
 
 /** Orders trees from the newest. A tree whose end is lost may be newer than its last readable record shows. */

@@ -2,7 +2,7 @@
  * Puts and deletes that are held in memory on top of the stored rows. Keys are sorted on demand, unless they already
  * arrived in ascending order, as revisions do.
  */
-import { ascending, latin1 } from '../../bytes/order.ts';
+import { ascending, fromLatin1, latin1 } from '../../bytes/order.ts';
 import type { Edits } from '../rewrite.ts';
 import type { Pair, ScanRange } from './backend.ts';
 
@@ -102,7 +102,7 @@ function* merged(base: Iterable<Pair>, names: readonly string[], rows: Rows): Ge
 /** Returns undefined for a deleted row. */
 function changedRow(name: string, rows: Rows): Pair | undefined {
   const value = rows.get(name);
-  return value && { key: Buffer.from(name, 'latin1'), value };
+  return value && { key: fromLatin1(name), value };
 }
 
 function lowerBound(names: readonly string[], name: string): number {
