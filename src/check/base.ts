@@ -183,22 +183,13 @@ async function qualify(kind: BaseKind, database: Database<Source>, search: Searc
   return { kind, database, schema, warnings: warning === undefined ? [] : [warning] };
 }
 
-/** Throws a finding, unless it concerns only the freelist, which etcd can rebuild. */
-const throwTreeDamage: FindingSink = (finding) => {
-  if (!isFreelistDamage(finding)) throwDamage(finding);
-};
-
 /** Checks every page and row of the live tree, and returns its schema. Throws `CorruptError`. */
 export async function assertUndamaged(source: Source, pacer: Pacer): Promise<SchemaState> {
-  const report = throwTreeDamage;
+  const report: FindingSink = (finding) => {
+    if (!isFreelistDamage(finding)) throwDamage(finding);
+  };
   const sinks = { pages: report, content: report, schema: report };
   return checkSchema(await walkDatabase(new BoltFile(source, { report }), sinks, pacer), report);
-}
-
-/** Like `assertUndamaged`, but does not decode the records. */
-export async function assertPagesUndamaged(source: Source, pacer: Pacer): Promise<void> {
-  const sinks = { pages: throwTreeDamage, content: undefined, schema: undefined };
-  await walkDatabase(new BoltFile(source, { report: throwTreeDamage }), sinks, pacer);
 }
 
 /** Returns the error for a database that is lost and cannot be rebuilt, because the WAL is incomplete. */

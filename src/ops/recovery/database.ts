@@ -6,13 +6,16 @@ import { compareBytes } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { startSha256 } from '../../bytes/sha256.ts';
 import { FileSource, readAt, type Source } from '../../bytes/source.ts';
-import { assertPagesUndamaged, assertUndamaged } from '../../check/base.ts';
+import { assertUndamaged } from '../../check/base.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
+import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
+import type { RecordOrigin } from './found-record.ts';
 import type { SurvivingWal } from './merged-wal.ts';
 import { guessPageSize, ignoreDamage, scanRoots } from './page-scan.ts';
+import { readLeaves, type TreeLeaves } from './tree-leaves.ts';
 import { readStateTree, type StateTree } from './tree.ts';
 
 /** The WAL of the directory that holds a database. */
@@ -20,9 +23,6 @@ export interface OwnWal {
   wal: SurvivingWal | undefined;
   walDir: string;
 }
-
-/** Throws `CorruptError` for the first damage in the live tree of a file. */
-type TreeCheck = (tree: Source, pacer: Pacer) => Promise<unknown>;
 
 export class SurvivingDatabase {
   readonly name: string;
@@ -42,6 +42,9 @@ export class SurvivingDatabase {
   damage: ToolError | undefined;
   /** The last offline edit, which the WAL does not hold. */
   edited: SchemaState['edited'];
+  /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
+  isSuspect = false;
+  #liveLeaves: TreeLeaves | undefined;
   #metas: Metas | undefined;
   #isChecked = false;
 
@@ -112,13 +115,13 @@ export class SurvivingDatabase {
   }
 
   async #checkOnce({ live }: Metas, pacer: Pacer): Promise<void> {
+    if (this.isSuspect) this.damage ??= await this.#findPageDamage(pacer);
+    if (this.damage) return;
     const length = live.highWaterMark * live.pageSize;
     const digest =
       this.file.size === length + TRAILER_SIZE ? startSha256({ path: this.name, length }) : undefined;
     try {
-      // The hash takes longer than both walks together, and a walk of the pages alone finds most damage much sooner.
-      if (digest) this.damage ??= await this.damageOf(this.lenient, pacer, assertPagesUndamaged);
-      this.damage ??= await this.damageOf(this.lenient, pacer);
+      this.damage = await this.damageOf(this.lenient, pacer);
       if (this.damage || !digest) return;
       const computed = await digest.result.catch((error: unknown) => {
         if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
@@ -133,23 +136,49 @@ export class SurvivingDatabase {
     }
   }
 
+  /** Returns the first damaged page of bucket `key`. If there is one, the records are kept for the salvage. */
+  async #findPageDamage(pacer: Pacer): Promise<ToolError | undefined> {
+    const leaves =
+      this.live && (await readLeaves(this.live, this.newOrigin('tree'), this.newPageSet(), pacer));
+    if (!leaves?.damage) return undefined;
+    this.#liveLeaves = leaves;
+    const { code, message, where } = leaves.damage;
+    return this.#sectorDamage() ?? new CorruptError(code, message, { where });
+  }
+
   /** Checks every page and row of one tree of this file. Returns the first damage. */
-  async damageOf(
-    tree: Source,
-    pacer: Pacer,
-    check: TreeCheck = assertUndamaged,
-  ): Promise<ToolError | undefined> {
-    const unreadable = (): ToolError | undefined =>
-      this.sectors.count > 0
-        ? new CorruptError('io.failed', `it has ${plural(this.sectors.count, 'unreadable sector')}`)
-        : undefined;
+  async damageOf(tree: Source, pacer: Pacer): Promise<ToolError | undefined> {
     try {
-      await check(tree, pacer);
-      return unreadable();
+      await assertUndamaged(tree, pacer);
+      return this.#sectorDamage();
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
-      return unreadable() ?? error;
+      return this.#sectorDamage() ?? error;
     }
+  }
+
+  #sectorDamage(): ToolError | undefined {
+    const { count } = this.sectors;
+    return count > 0
+      ? new CorruptError('io.failed', `it has ${plural(count, 'unreadable sector')}`)
+      : undefined;
+  }
+
+  /** Returns the records that the check has collected from `tree`, at most once. */
+  takeLeaves(tree: StateTree | undefined): TreeLeaves | undefined {
+    const leaves = tree === this.live ? this.#liveLeaves : undefined;
+    this.#liveLeaves = undefined;
+    return leaves;
+  }
+
+  newOrigin(by: RecordOrigin['by']): RecordOrigin {
+    const { name: path, file: source, sectors, digest } = this;
+    return { path, by, source, sectors, digest, heads: new KeyArena() };
+  }
+
+  /** Returns an empty set of pages, with one byte per page. */
+  newPageSet(): Uint8Array {
+    return new Uint8Array(Math.ceil(this.file.size / this.pageSize));
   }
 
   /** Returns a view in which the older tree is the live one, and in which reads fail on unreadable sectors. */

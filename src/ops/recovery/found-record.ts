@@ -80,7 +80,7 @@ export function readRecord({ bytes, origin, offset, size }: FoundRecord): Uint8A
 }
 
 /** Like `readRecord`, but reads no file. The user value may be left out. */
-export function headOf({ bytes, origin, headAddress, headSize }: FoundRecord): Uint8Array {
+export function readHead({ bytes, origin, headAddress, headSize }: FoundRecord): Uint8Array {
   return bytes ?? origin.heads!.view(headAddress, headSize);
 }
 

@@ -6,7 +6,7 @@ import type { Pacer } from '../../bytes/pacer.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
-import { type FoundRecord, headOf, partitionPoint } from './found-record.ts';
+import { type FoundRecord, readHead, partitionPoint } from './found-record.ts';
 import { appendRange, type RevisionRange, subtractRanges } from './ranges.ts';
 import type { RecordSet } from './record-set.ts';
 
@@ -129,7 +129,7 @@ export async function mend(job: MendJob): Promise<Mended> {
 
 /** Decodes a record into `view`, and returns the bytes to which the positions in the view refer. */
 function decodeHead(record: FoundRecord, view: RecordView): Uint8Array {
-  const head = headOf(record);
+  const head = readHead(record);
   const problem = view.decodeValue(head, 0, head.length);
   if (problem) throw malformedRecord(problem);
   view.main = record.main;

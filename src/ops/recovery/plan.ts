@@ -107,6 +107,8 @@ function startPlanning(
       'schema.version',
       `storage version ${schema.storageVersion} is not one this build knows`,
     );
+  // An undamaged file needs a recovery only together with another input, or to go back in time.
+  if (databases.length === 1 && wals.length === 0 && !options.until) databases[0]!.isSuspect = true;
   const foreign = findForeignWal({ databases, wals });
   if (foreign && !options.isClusterIdIgnored) throw foreign;
   if (foreign) warnings.push(`${foreign.message}; the result can mix the data of two clusters`);

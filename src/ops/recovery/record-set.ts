@@ -3,22 +3,12 @@
  * so any intact copy of a revision is as good as the original.
  */
 import { compareBytes } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
 import type { Source } from '../../bytes/source.ts';
 import { RefusedError } from '../../errors.ts';
-import { PageChecker } from '../../format/bolt/check.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
-import { RecordView } from '../../store/mvcc/record.ts';
-import {
-  comparePositions,
-  type FoundRecord,
-  partitionPoint,
-  readRecord,
-  type RecordOrigin,
-} from './found-record.ts';
-import { LeafReader } from './leaf-reader.ts';
+import { comparePositions, type FoundRecord, partitionPoint, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
-import { appendRange, includesRevision, type RevisionRange, subtractRanges } from './ranges.ts';
+import { includesRevision, type RevisionRange, subtractRanges } from './ranges.ts';
+import type { TreeLeaves } from './tree-leaves.ts';
 import type { StateTree } from './tree.ts';
 
 /** The revisions for which one source holds every record that it had before the damage. */
@@ -45,9 +35,8 @@ export class RecordSet {
   /** Number of records that were compared between different files, by outcome. */
   readonly #compared = { equal: 0, different: 0 };
 
-  /** Adds the records of a tree's intact leaves, and marks their pages in `usedPages`. */
-  async addTree(tree: StateTree, origin: RecordOrigin, usedPages: Uint8Array, pacer: Pacer): Promise<void> {
-    const { records, holes } = await readLeaves(tree, origin, usedPages, pacer);
+  /** Adds the records of a tree's intact leaves. */
+  addTree(tree: StateTree, { records, holes }: TreeLeaves): void {
     const { revision, compactRevision, finishedRevision } = tree;
     const ranges = subtractRanges([{ first: 1, last: revision }], holes);
     // Without the marks, a record that is absent may have been compacted at any revision.
@@ -157,54 +146,4 @@ function rankOf({ origin, doubt }: FoundRecord): number {
   if (origin.by === 'WAL' || origin.digest === 'good') return RANK.checksummed;
   if (origin.digest === 'wrong') return origin.by === 'tree' ? RANK.alteredTree : RANK.alteredScan;
   return origin.by === 'tree' ? RANK.tree : RANK.scan;
-}
-
-/** Reads the leaves of bucket `key` that are free of damage. The others leave holes, and are left to the page scan. */
-async function readLeaves(
-  tree: StateTree,
-  origin: RecordOrigin,
-  usedPages: Uint8Array,
-  pacer: Pacer,
-): Promise<{ records: FoundRecord[]; holes: RevisionRange[] }> {
-  const bolt = new BoltFile(tree.source, { report: () => {} });
-  const { pageSize } = bolt.live;
-  const bucket = bolt.bucket('key');
-  const records: FoundRecord[] = [];
-  const holes: RevisionRange[] = [];
-  if (!bucket || tree.isStale) return { records, holes: [{ first: 1, last: Infinity }] };
-  const lostKey = new RecordView();
-  let holeStart: number | undefined;
-  /** Begins a hole. `key` is the first revision key in it, if that is known. */
-  const beginHole = (key: Uint8Array | undefined): void => {
-    if (holeStart !== undefined) return;
-    const last = records.at(-1);
-    const isNewRevision =
-      key !== undefined && !lostKey.decodeRevision(key, 0, key.length) && lostKey.sub === 0;
-    if (last && !isNewRevision && (!key || lostKey.main === last.main)) last.isRevisionEnd = false;
-    holeStart = last ? last.main + Number(last.isRevisionEnd !== false) : 1;
-  };
-  let damagedPage: string | undefined;
-  const checker = new PageChecker({
-    file: origin.path,
-    claims: bolt.claims,
-    report: ({ where }) => (damagedPage = where.unit),
-  });
-  const leaves = bolt.leaves(bucket, { checker, onLost: ({ low }) => beginHole(low) });
-  const reader = new LeafReader(origin);
-  for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
-    const read = reader.read(leaf, leaf.count);
-    const isIntact = read.isIntact && damagedPage !== `page ${leaf.id}`;
-    // The page scan does not find a leaf inside the root page, so its readable records are taken here.
-    if (!isIntact) beginHole(leaf.isInline ? undefined : leaf.key(0));
-    if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);
-    if (!isIntact) continue;
-    const [first] = read.records;
-    if (first && holeStart !== undefined) appendRange(holes, holeStart, first.main - Number(first.sub === 0));
-    holeStart = undefined;
-    if (!leaf.isInline) usedPages.fill(1, leaf.id, leaf.id + Math.ceil(leaf.usedSize / pageSize));
-    if (pacer.isDue()) await pacer.yieldIfDue(leaf.offset, tree.source.size);
-  }
-  if (holeStart !== undefined || tree.isOpenEnded)
-    appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
-  return { records, holes };
 }

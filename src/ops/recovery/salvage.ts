@@ -11,7 +11,6 @@ import { canFollow, findPins, type Pin } from '../../check/retrace/pins.ts';
 import { retrace } from '../../check/retrace/retrace.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';
 import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
@@ -26,6 +25,7 @@ import { scanRecords, scanRoots } from './page-scan.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from './ranges.ts';
 import { COVERAGES_MAX, RecordSet } from './record-set.ts';
 import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
+import { readLeaves } from './tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from './tree.ts';
 
 export interface SalvageJob {
@@ -136,15 +136,16 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
   const set = new RecordSet();
   const files = [];
   for (const database of job.databases.slice(0, DATABASES_MAX)) {
-    const { name: path, file: source, sectors, digest, pageSize } = database;
-    const paged = { source: database.lenient, pageSize, pacer };
-    const origin = { path, source, sectors, digest, heads: new KeyArena() };
-    const usedPages = new Uint8Array(Math.ceil(source.size / pageSize));
+    const paged = { source: database.lenient, pageSize: database.pageSize, pacer };
     const { trees, by } = await treesOf(database, () => scanRoots(paged));
+    const known = database.takeLeaves(trees[0]);
+    const usedPages = known?.usedPages ?? database.newPageSet();
     // A tree without its compaction marks cannot show which records are missing, so the previous one is read too.
-    for (const tree of trees.slice(0, trees[0]?.index === undefined && database.older ? 2 : 1))
-      await set.addTree(tree, { ...origin, by }, usedPages, pacer);
-    files.push({ database, paged, origin, usedPages, trees });
+    for (const tree of trees.slice(0, trees[0]?.index === undefined && database.older ? 2 : 1)) {
+      const leaves = tree === trees[0] ? known : undefined;
+      set.addTree(tree, leaves ?? (await readLeaves(tree, database.newOrigin(by), usedPages, pacer)));
+    }
+    files.push({ database, paged, usedPages, trees });
   }
   if (replayed) {
     const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
@@ -161,10 +162,10 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
       unknownRevisions(set, compactRevision, []).length >
     0;
   // A file with a wrong SHA-256 may have filled a hole with a wrong record, of which another file has a good copy.
-  const isAltered = files.length > 1 && files.some(({ origin }) => origin.digest === 'wrong');
-  for (const { paged, origin, usedPages } of hasHoles || isAltered || !isEndCertain ? files : [])
+  const isAltered = files.length > 1 && files.some(({ database }) => database.digest === 'wrong');
+  for (const { database, paged, usedPages } of hasHoles || isAltered || !isEndCertain ? files : [])
     set.add(
-      await scanRecords(paged, { ...origin, by: 'page scan' }, usedPages, set.scanFilter(origin.source)),
+      await scanRecords(paged, database.newOrigin('page scan'), usedPages, set.scanFilter(database.file)),
     );
 
   // After an intact tree, free pages can only hold a commit that never finished.

@@ -1,0 +1,75 @@
+/** Collects the records that the tree of bucket `key` leads to. */
+import type { Pacer } from '../../bytes/pacer.ts';
+import type { Finding } from '../../errors.ts';
+import { PageChecker } from '../../format/bolt/check.ts';
+import { BoltFile } from '../../format/bolt/file.ts';
+import { RecordView } from '../../store/mvcc/record.ts';
+import type { FoundRecord, RecordOrigin } from './found-record.ts';
+import { LeafReader } from './leaf-reader.ts';
+import { appendRange, type RevisionRange } from './ranges.ts';
+import type { StateTree } from './tree.ts';
+
+export interface TreeLeaves {
+  records: FoundRecord[];
+  /** The revisions that damaged pages may have held. */
+  holes: RevisionRange[];
+  /** The pages of the intact leaves, with one byte per page. */
+  usedPages: Uint8Array;
+  /** The first damaged page. */
+  damage: Finding | undefined;
+}
+
+/** Reads the intact leaves, and marks their pages in `usedPages`. The others are left to the page scan. */
+export async function readLeaves(
+  tree: StateTree,
+  origin: RecordOrigin,
+  usedPages: Uint8Array,
+  pacer: Pacer,
+): Promise<TreeLeaves> {
+  const bolt = new BoltFile(tree.source, { report: () => {} });
+  const { pageSize } = bolt.live;
+  const bucket = bolt.bucket('key');
+  const records: FoundRecord[] = [];
+  const holes: RevisionRange[] = [];
+  if (!bucket || tree.isStale)
+    return { records, holes: [{ first: 1, last: Infinity }], usedPages, damage: undefined };
+  const lostKey = new RecordView();
+  let holeStart: number | undefined;
+  /** Begins a hole. `key` is the first revision key in it, if that is known. */
+  const beginHole = (key: Uint8Array | undefined): void => {
+    if (holeStart !== undefined) return;
+    const last = records.at(-1);
+    const isNewRevision =
+      key !== undefined && !lostKey.decodeRevision(key, 0, key.length) && lostKey.sub === 0;
+    if (last && !isNewRevision && (!key || lostKey.main === last.main)) last.isRevisionEnd = false;
+    holeStart = last ? last.main + Number(last.isRevisionEnd !== false) : 1;
+  };
+  let damagedPage: string | undefined;
+  let damage: Finding | undefined;
+  const checker = new PageChecker({
+    file: origin.path,
+    claims: bolt.claims,
+    report(finding) {
+      damagedPage = finding.where.unit;
+      damage ??= finding;
+    },
+  });
+  const leaves = bolt.leaves(bucket, { checker, onLost: ({ low }) => beginHole(low) });
+  const reader = new LeafReader(origin);
+  for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
+    const read = reader.read(leaf, leaf.count);
+    const isIntact = read.isIntact && damagedPage !== `page ${leaf.id}`;
+    // The page scan does not find a leaf inside the root page, so its readable records are taken here.
+    if (!isIntact) beginHole(leaf.isInline ? undefined : leaf.key(0));
+    if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);
+    if (!isIntact) continue;
+    const [first] = read.records;
+    if (first && holeStart !== undefined) appendRange(holes, holeStart, first.main - Number(first.sub === 0));
+    holeStart = undefined;
+    if (!leaf.isInline) usedPages.fill(1, leaf.id, leaf.id + Math.ceil(leaf.usedSize / pageSize));
+    if (pacer.isDue()) await pacer.yieldIfDue(leaf.offset, tree.source.size);
+  }
+  if (holeStart !== undefined || tree.isOpenEnded)
+    appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
+  return { records, holes, usedPages, damage };
+}
