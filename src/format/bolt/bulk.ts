@@ -22,7 +22,8 @@ import {
 } from './layout.ts';
 import { encodeMetaPage } from './meta.ts';
 
-const OUTPUT_SIZE = 4 << 20;
+/** Size of one write. A buffer that fits the CPU cache is copied faster than a larger one. */
+const OUTPUT_SIZE = 256 << 10;
 /** Minimum number of children per branch. With fewer, a tree of very long keys would never narrow to one root page. */
 export const BRANCH_COUNT_MIN = 2;
 /** Maximum number of elements per page. The count field has 16 bits, and freelist pages reserve the value 0xffff. */
@@ -178,7 +179,7 @@ function copyRun(from: Uint8Array, start: number, to: Uint8Array, at: number, si
 
 export interface BulkOptions {
   pageSize?: number | undefined;
-  /** Size of the write buffer in bytes. Defaults to 4 MiB. */
+  /** Size of the write buffer in bytes. Defaults to 256 KiB. */
   outputSize?: number;
 }
 

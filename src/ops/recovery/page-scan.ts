@@ -20,7 +20,8 @@ import { readStateTree, type StateTree } from './tree.ts';
 
 const DEFAULT_PAGE_SIZE = 4096;
 const PROBED_PAGES = 256;
-const WINDOW_SIZE = 1 << 20;
+/** Size of one read. It fits the CPU cache, and holds at least one page. */
+const WINDOW_SIZE = Math.max(64 << 10, PAGE_SIZE_MAX);
 const FIRST_BUCKET = Buffer.from(BUCKETS[0]);
 
 /** A file whose page size is known. */
