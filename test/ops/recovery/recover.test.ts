@@ -7,6 +7,8 @@ import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { latin1 } from '../../../src/bytes/order.ts';
 import { Pacer } from '../../../src/bytes/pacer.ts';
+import { MemorySource } from '../../../src/bytes/source.ts';
+import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { openInput } from '../../../src/input/input.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
@@ -36,6 +38,27 @@ test('reports a key that survived a compaction twice', async (t) => {
   );
   const { losses } = await plan(fileOf(t, 'db', database));
   assert.match(losses[0]!.message, /revision 3 contradicts the history/);
+});
+
+test('scans the pages if bucket key leads to the root page of an old commit', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const value = 'v'.repeat(700);
+  const commitPuts = (...keys: string[]): Promise<Buffer> => {
+    member.apply(...keys.map((key) => put(key, value)));
+    return member.commit();
+  };
+  const rootOf = (database: Buffer): number => new BoltFile(new MemorySource(database)).bucket('key')!.root;
+  const old = await commitPuts('a', 'b', 'c');
+  await commitPuts(...Array.from({ length: 20 }, (_, i) => `key${i}`));
+  member.apply(put('only in the last commit', value));
+  const database = await commitPuts('in the WAL');
+  const [from, to] = [rootOf(old) * 4096, rootOf(database) * 4096];
+  // The first 8 bytes are the id of the page.
+  old.copy(database, to + 8, from + 8, from + 4096);
+  const output = join(scratch(t), 'rescued.db');
+  const dataDir = await member.directory({ database, firstIndex: member.lastIndex });
+  await recover([dataDir], { output }, plainContext());
+  assert.ok(liveAt(versionsIn(readFileSync(output))).has('only in the last commit'));
 });
 
 test('keeps an intact record whose lease came from a damaged one', async (t) => {
