@@ -49,7 +49,7 @@ function* sourceFiles(folder) {
 }
 
 const lockStamp = 'node_modules/.etcdkit-lock';
-const lock = digest(['package-lock.json', 'package.json']) + process.versions.modules;
+const lock = digest(['package-lock.json']) + process.versions.modules;
 if (stampOf(lockStamp) !== lock) {
   say('installing dependencies from package-lock.json');
   run('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
