@@ -7,11 +7,13 @@ import {
   FIRST_DATA_PAGE,
   HEADER_SIZE,
   LONG_PAGE_SIZE_MAX,
+  MAGIC,
   PAGE_SIZE_MAX,
   PAGE_SIZE_MIN,
 } from '../../format/bolt/layout.ts';
 import { withMeta } from '../../format/bolt/meta.ts';
 import { Page } from '../../format/bolt/page.ts';
+import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { REVISION_SIZE, TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
@@ -93,6 +95,16 @@ export async function scanRoots(file: PagedFile): Promise<StateTree[]> {
   }
   // A compaction commits several times at one index.
   return trees.sort((a, b) => b.index! - a.index! || b.finishedRevision - a.finishedRevision);
+}
+
+/** Returns the offset of a sector that begins like a meta page, but lies among the other pages. */
+export async function findMisplacedMeta(file: PagedFile): Promise<number | undefined> {
+  let found: number | undefined;
+  await eachPage(file, undefined, ({ words, start, size, offset }) => {
+    for (let at = 0; at + HEADER_SIZE < size; at += SECTOR_SIZE)
+      if (words[(start + at + HEADER_SIZE) >>> 2] === MAGIC) found ??= offset + at;
+  });
+  return found;
 }
 
 /** Returns undefined for a `CorruptError`, and rethrows other errors. */

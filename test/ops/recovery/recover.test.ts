@@ -61,6 +61,20 @@ test('scans the pages if bucket key leads to the root page of an old commit', as
   assert.ok(liveAt(versionsIn(readFileSync(output))).has('only in the last commit'));
 });
 
+test('reports a meta page that has changed places with a part of a value', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('large', 'v'.repeat(20_000)), ...puts(3));
+  await member.commit();
+  member.apply(put('last', 'v'));
+  const database = await member.commit();
+  const inValue = Math.ceil(database.lastIndexOf('large') / 4096) * 4096;
+  const meta = Buffer.from(database.subarray(0, 4096));
+  database.copy(database, 0, inValue, inValue + 4096);
+  meta.copy(database, inValue);
+  const { losses } = await plan(await member.directory({ database, firstIndex: member.lastIndex - 1 }));
+  assert.match(losses[0]!.message, new RegExp(`a meta page was written to offset ${inValue} `));
+});
+
 test('keeps an intact record whose lease came from a damaged one', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(grant(7n), put('key', 'a'), put('key', 'b', 7n), ...puts(3), put('pin', 'v'));
