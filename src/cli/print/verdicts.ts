@@ -22,8 +22,15 @@ interface VerdictPrinter {
   end(): VerifyReport[];
 }
 
-/** Returns a printer for the reports of one command. `isJson` overrides `--write-out`. */
-export function verdictPrinter(call: Omit<CommandCall, 'given'>, isJson: boolean): VerdictPrinter {
+/**
+ * Returns a printer for the reports of one command. `isJson` overrides `--write-out`. With `isList`, JSON is an array
+ * even for one report.
+ */
+export function verdictPrinter(
+  call: Omit<CommandCall, 'given'>,
+  isJson: boolean,
+  isList = false,
+): VerdictPrinter {
   const print = choosePrinter(call);
   const format = isJson ? 'json' : call.flags['write-out'];
   const isText = format === 'simple';
@@ -44,7 +51,7 @@ export function verdictPrinter(call: Omit<CommandCall, 'given'>, isJson: boolean
     end() {
       if (format === 'json') {
         const [only] = reports;
-        writeReport(`${JSON.stringify(reports.length === 1 ? only : reports)}\n`);
+        writeReport(`${JSON.stringify(reports.length === 1 && !isList ? only : reports)}\n`);
       } else if (format === 'table' || format === 'fields')
         print({ entries: reports.map((report) => verifyEntry(report)) });
       return reports;

@@ -1,16 +1,35 @@
 /** The `snapshot verify` command. */
-import { worstOutcome } from '../../../check/outcome.ts';
+import { dirname, resolve } from 'node:path';
+import { isFile } from '../../../bytes/directory.ts';
+import { escapeControls } from '../../../bytes/go-text.ts';
+import { UsageError } from '../../../errors.ts';
+import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
 import type { verifySnapshot } from '../../../ops/snapshot/verify.ts';
 import { firstAskedServer } from '../../asked-server.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
+import { writeError, writeReport } from '../../output.ts';
+import { backupMetrics } from '../../print/backup-metrics.ts';
+import {
+  backupCountLine,
+  backupEntry,
+  backupLines,
+  backupSummaryJson,
+  backupWarnings,
+  tooOldText,
+} from '../../print/backup-summary.ts';
+import { choosePrinter, type Format, formatOf } from '../../print/printer.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 
 const FLAGS = {
+  summary: { kind: 'boolean', text: 'Print one line per backup, damaged ones first, and the totals' },
+  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h' },
+  'write-out': { ...GLOBAL_FLAGS['write-out'], words: [...GLOBAL_FLAGS['write-out'].words, 'prometheus'] },
+  output: { ...SHARED_FLAGS.output, text: 'Replace this *.prom file with the metrics of -w prometheus' },
   quick: SHARED_FLAGS.quick,
   layers: SHARED_FLAGS.layers,
   json: SHARED_FLAGS.json,
@@ -19,16 +38,20 @@ const FLAGS = {
   endpoints: { kind: 'list', text: 'Compare with the cluster of this running member, http://host:port' },
 } as const satisfies Flags;
 
+type VerifyCall = CommandCall<typeof FLAGS>;
+
 export const verify = defineCommand({
   name: 'snapshot verify',
   summary: 'Verify backups, databases and data directories',
   detail:
-    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a directory it also checks the WAL and compares the database with it. Prints one verdict per input: GOOD, GOOD with notes, DAMAGED, UNREADABLE or CHANGED WHILE READ. Exits with 3 if anything is damaged, and with 1 if --endpoints names another cluster.',
+    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. Any other directory stands for the backups in it. Prints one verdict per input: GOOD, GOOD with notes, DAMAGED, UNREADABLE or CHANGED WHILE READ. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
   examples: [
     ['snapshot verify backup.db', 'verify a backup'],
+    ['snapshot verify /backups --summary --max-age 26h', 'verify all backups, and the age of the newest'],
+    ['snapshot verify /backups -w prometheus -o etcdkit.prom', 'write metrics for the node exporter'],
     ['snapshot verify /backups/*.db --quick', 'check only the SHA-256 and size of many backups'],
     ['snapshot verify /var/lib/etcd --json', 'verify a stopped member and its WAL, and print JSON'],
     ['snapshot verify backup.db --endpoints 127.0.0.1:2379', 'show how far the backup is behind the cluster'],
@@ -36,29 +59,76 @@ export const verify = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
-  const { flags } = call;
+async function run(call: VerifyCall): Promise<Ending> {
+  const { flags, operands } = call;
   // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
   const server = flags.endpoints.length > 0 ? firstAskedServer(flags, call.environment) : undefined;
-  const options = {
-    layers: readLayers(flags.layers),
-    isQuick: flags.quick,
-    walDir: flags['wal-dir'],
-  };
+  const options = { layers: readLayers(flags.layers), isQuick: flags.quick, walDir: flags['wal-dir'] };
+  const format = readFormat(call);
+  const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
+  file?.assertMetricsPath(flags.output!, operands);
+  const { listInputs, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
+  const inputs = listInputs(operands);
+  const hasDirectory = inputs.some(({ list }) => list !== undefined);
+  const printer =
+    flags.summary || format === 'prometheus' ? undefined : verdictPrinter(call, flags.json, hasDirectory);
   const verifyOne = await loadVerifier(server);
-  const printer = verdictPrinter(call, flags.json);
   const context = await call.context();
-  for (const path of call.operands) {
-    const onFinding = printer.begin(path);
-    printer.add(
-      await verifyOne(path, { ...options, onFinding: (_path, finding) => onFinding(finding) }, context),
-    );
+  const summary = await verifySeries(inputs, {
+    maxAgeMs: flags['max-age'],
+    verify: (path, onFinding) =>
+      verifyOne(path, { ...options, onFinding: (_path, finding) => onFinding?.(finding) }, context),
+    observer: printer,
+  });
+  printer?.end();
+  if (!printer) printSummary(call, format, summary);
+  else if (hasDirectory || flags['max-age'] !== undefined) {
+    printNotices(call, summary);
+    if (format === 'simple') writeReport(backupCountLine(summary));
   }
-  const reports = printer.end();
-  const outcome = worstOutcome(reports);
-  return outcome === 'good' && reports.some(({ cluster }) => cluster?.isSame === false)
-    ? 'different'
-    : outcome;
+  file?.writeMetricsFile(flags.output!, metricsOf(call, summary), context);
+  return summary.outcome;
+}
+
+/** Returns the output format. Throws `usage` if other flags contradict it. */
+function readFormat(call: VerifyCall): Format | 'prometheus' {
+  const { json, output, 'write-out': name } = call.flags;
+  const metrics = `${flagText('write-out')} prometheus`;
+  if (name === 'prometheus') {
+    if (json) throw new UsageError('usage', `${flagText('json')} cannot be combined with ${metrics}`);
+    return name;
+  }
+  if (output !== undefined) throw new UsageError('usage', `${flagText('output')} requires ${metrics}`);
+  const format = formatOf(call);
+  return json ? 'json' : format;
+}
+
+/** Prints the summary. If the metrics go to a file, stdout receives the text, for the log of the job. */
+function printSummary(call: VerifyCall, format: Format | 'prometheus', summary: BackupSummary): void {
+  const isText = format === 'simple' || call.flags.output !== undefined;
+  if (isText) writeReport(backupLines(summary));
+  else if (format === 'prometheus') writeReport(metricsOf(call, summary));
+  else if (format === 'json' || format === 'jsonl') writeReport(backupSummaryJson(summary));
+  else choosePrinter(call)({ entries: summary.backups.map(backupEntry) });
+  printNotices(call, summary);
+  if (isText) writeReport(backupCountLine(summary));
+}
+
+/** Writes the skipped files, the warnings and an exceeded age to stderr. */
+function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
+  const limit = `${flagText('max-age')} ${given.get('max-age')}`;
+  const lines = [
+    ...summary.skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
+    ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),
+    ...(summary.isTooOld ? [`Error: ${tooOldText(summary, limit)}`] : []),
+  ];
+  for (const line of lines) writeError(`${escapeControls(line)}\n`);
+}
+
+/** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
+function metricsOf({ operands }: VerifyCall, summary: BackupSummary): string {
+  const directories = new Set(operands.map((path) => resolve(isFile(path) ? dirname(path) : path)));
+  return backupMetrics(summary, [...directories].sort().join(','));
 }
 
 /** Loads the client only if there is a server to compare with. */

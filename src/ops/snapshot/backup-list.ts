@@ -1,0 +1,81 @@
+/**
+ * Expands a directory of backups to its files. Files are skipped by name and never by content, because an empty or
+ * overwritten backup must be reported as damaged.
+ */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { entryAt, listNames } from '../../bytes/directory.ts';
+import { ToolError } from '../../errors.ts';
+import { parseSegmentName } from '../../format/wal/name.ts';
+import { isLevelFile } from '../../input/file-type.ts';
+import { isMemberPart } from '../../store/locate.ts';
+
+export interface SkippedFile {
+  path: string;
+  reason: string;
+}
+
+export interface BackupList {
+  /** Paths to verify, sorted by name. */
+  paths: string[];
+  skipped: SkippedFile[];
+}
+
+const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
+  [/\.(?:part|partial|tmp|temp)$/i, 'temporary file'],
+  [/^\./, 'hidden file'],
+  [/\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i, 'checksum or signature'],
+  [/\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i, 'not named like a backup'],
+];
+
+/**
+ * Lists a directory of backups, without its subdirectories. Returns undefined if `path` is a single input, such as a
+ * file or a data directory, or if it cannot be listed. Verifying the path then reports the reason.
+ */
+export function listBackups(path: string): BackupList | undefined {
+  let names: string[];
+  try {
+    if (!isDirectory(path) || isMemberPart(path)) return undefined;
+    names = listNames(path);
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
+  if (names.some(isMemberEntry)) return undefined;
+  const list: BackupList = { paths: [], skipped: [] };
+  for (const name of names) {
+    const file = join(path, name);
+    const reason = isDirectory(file)
+      ? 'directory'
+      : SKIPPED_NAMES.find(([pattern]) => pattern.test(name))?.[1];
+    if (reason === undefined) list.paths.push(file);
+    else list.skipped.push({ path: file, reason });
+  }
+  return list;
+}
+
+/** Returns whether a listed file was deleted since, as a retention job does. A dangling link still exists. */
+export function isRemoved(path: string): boolean {
+  // A name that is not UTF-8 cannot be opened by its decoded form, although the file exists.
+  if (path.includes('\ufffd')) return false;
+  try {
+    return entryAt(path) === undefined;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns whether a name occurs in a data directory, a member directory, a WAL or a LevelDB. */
+function isMemberEntry(name: string): boolean {
+  return (
+    ['member', 'snap', 'wal'].includes(name) || isLevelFile(name) || parseSegmentName(name) !== undefined
+  );
+}
+
+function isDirectory(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}

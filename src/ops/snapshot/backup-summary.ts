@@ -1,0 +1,132 @@
+/** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
+import { type Stats, statSync } from 'node:fs';
+import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
+import type { Verdict, VerifyReport } from '../../check/report.ts';
+import type { ErrorCode } from '../../errors.ts';
+import { archiveOf } from '../../input/archive.ts';
+import { databaseOf } from '../../store/locate.ts';
+import type { SkippedFile } from './backup-list.ts';
+
+/**
+ * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,
+ * and `foreign` a backup of another cluster.
+ */
+export const BACKUP_STATES = ['damaged', 'missing', 'unchecked', 'foreign', 'good'] as const;
+export type BackupState = (typeof BACKUP_STATES)[number];
+
+/** Allowed difference between the clocks of this host and of the host that wrote a backup. */
+const CLOCK_SKEW_MS = 5 * 60_000;
+
+export interface CheckedBackup {
+  path: string;
+  state: BackupState;
+  kind: VerifyReport['kind'];
+  verdict: Verdict;
+  /** Modification time in milliseconds since 1970. */
+  modifiedMs: number | undefined;
+  sizeBytes: number | undefined;
+  /** Device and inode, which links to one file share. */
+  identity: string | undefined;
+  /** Revision of a good backup. Undefined if the layer `content` was not checked. */
+  revision: number | undefined;
+  /** Reason why the backup is not good. */
+  problem: { code?: ErrorCode; message: string } | undefined;
+}
+
+export interface BackupSummary {
+  /** Damage takes precedence over every other failure. */
+  outcome: 'good' | 'damage' | 'failed';
+  checkedMs: number;
+  /** Sorted by state, then from newest to oldest. */
+  backups: CheckedBackup[];
+  counts: Record<BackupState, number>;
+  skipped: readonly SkippedFile[];
+  newest: CheckedBackup | undefined;
+  newestGood: CheckedBackup | undefined;
+  /** The good backup before `newestGood`. */
+  previousGood: CheckedBackup | undefined;
+  /** Undefined unless two good backups have a known revision. */
+  hasAdvanced: boolean | undefined;
+  maxAgeMs: number | undefined;
+  /** Whether there is a maximum age, and no backup is within it. */
+  isTooOld: boolean;
+  /** Backups with a time in the future. They never count as the newest, or they would hide a stopped backup job. */
+  postdated: CheckedBackup[];
+}
+
+/** Reduces a report to the facts that a summary needs, and adds the time and size of the file. */
+export function checkedBackup(report: VerifyReport): CheckedBackup {
+  const { path, kind, verdict, facts, findings, cluster } = report;
+  const stat = statBackup(path);
+  const state = stateOf(report, stat);
+  const finding = findings.find(countsAsDamage);
+  const problem = finding
+    ? { code: finding.code, message: finding.message }
+    : { message: cluster ? `not of the cluster at ${cluster.endpoint}: ${cluster.reason}` : report.next };
+  return {
+    path,
+    state,
+    kind,
+    verdict,
+    modifiedMs: stat && Math.floor(stat.mtimeMs),
+    sizeBytes: stat?.size,
+    identity: stat && `${stat.dev} ${stat.ino}`,
+    revision: state === 'good' && facts['revision'] !== undefined ? Number(facts['revision']) : undefined,
+    problem: state === 'good' ? undefined : problem,
+  };
+}
+
+function stateOf(report: VerifyReport, stat: Stats | undefined): BackupState {
+  const outcome = worstOutcome([report]);
+  if (outcome === 'damage') return 'damaged';
+  if (outcome === 'good') return report.cluster?.isSame === false ? 'foreign' : 'good';
+  return !stat && report.findings[0]?.code === 'io.not-found' ? 'missing' : 'unchecked';
+}
+
+/** Returns the status of the file, of the archive around it, or of a directory's database. */
+function statBackup(path: string): Stats | undefined {
+  try {
+    return statSync(archiveOf(path)?.path ?? databaseOf(path));
+  } catch {
+    return undefined;
+  }
+}
+
+interface SummaryOptions {
+  nowMs: number;
+  maxAgeMs?: number | undefined;
+  skipped?: readonly SkippedFile[];
+}
+
+/** Summarizes the backups of one cluster. The outcome is never `good` without a good backup. */
+export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
+  const { nowMs, maxAgeMs, skipped = [] } = options;
+  // Of two files with the same time, the later name counts as newer.
+  const byTime = checked.toReversed().sort((a, b) => (b.modifiedMs ?? 0) - (a.modifiedMs ?? 0));
+  const postdated = byTime.filter(({ modifiedMs = 0 }) => modifiedMs > nowMs + CLOCK_SKEW_MS);
+  const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
+  const [newest] = dated;
+  const [newestGood, ...older] = dated.filter(({ state }) => state === 'good');
+  const previousGood = older.find(({ identity }) => identity !== newestGood?.identity);
+  const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
+  const counts = Object.fromEntries(BACKUP_STATES.map((state) => [state, inState(state).length]));
+  const isTooOld = maxAgeMs !== undefined && nowMs - (newest?.modifiedMs ?? -Infinity) > maxAgeMs;
+  const isAllGood = checked.length > 0 && counts['good'] === checked.length;
+  return {
+    outcome: counts['damaged'] ? 'damage' : isAllGood && !isTooOld ? 'good' : 'failed',
+    checkedMs: nowMs,
+    backups: BACKUP_STATES.flatMap(inState),
+    counts: counts as BackupSummary['counts'],
+    skipped,
+    newest,
+    newestGood,
+    previousGood,
+    hasAdvanced:
+      newestGood?.revision === undefined || previousGood?.revision === undefined
+        ? undefined
+        : newestGood.revision > previousGood.revision,
+    maxAgeMs,
+    isTooOld,
+    postdated,
+  };
+}

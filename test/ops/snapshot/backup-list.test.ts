@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { listBackups } from '../../../src/ops/snapshot/backup-list.ts';
+import { plantMember } from '../../check/directories.ts';
+import { fixture } from '../../support/fixtures.ts';
+import { scratch } from '../../support/scratch.ts';
+
+test('skips files by name, and keeps every other file whatever it contains', (t) => {
+  const folder = scratch(t);
+  const kept = ['a.db', 'b.db.gz', 'c.snap', 'etcd-snapshot-node-1700000000', 'part.zip'];
+  const skipped = ['.a.db.etcdkit-1-0123abcd', 'SHA256SUMS', 'a.db.part', 'a.db.sha256', 'etcdkit.prom'];
+  for (const name of [...kept, ...skipped]) writeFileSync(join(folder, name), '');
+  mkdirSync(join(folder, 'lost+found'));
+  const list = listBackups(folder)!;
+  assert.deepEqual(
+    list.paths.map((path) => basename(path)),
+    kept,
+  );
+  assert.deepEqual(
+    list.skipped.map(({ path }) => basename(path)),
+    [...skipped, 'lost+found'],
+  );
+});
+
+test('does not expand a file, a missing path, or a directory of a member', (t) => {
+  const dataDir = scratch(t);
+  const member = plantMember(dataDir);
+  const parts = [dataDir, member, join(member, 'wal'), join(member, 'snap')];
+  for (const path of [fixture('snap/snap-3.6.db'), join(dataDir, 'absent'), ...parts])
+    assert.equal(listBackups(path), undefined, path);
+});
+
+test('does not expand a LevelDB that has lost its CURRENT file', (t) => {
+  const folder = scratch(t);
+  writeFileSync(join(folder, '000005.ldb'), '');
+  assert.equal(listBackups(folder), undefined);
+});

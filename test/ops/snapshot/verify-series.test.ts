@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { plainContext } from '../../../src/ops/context.ts';
+import type { BackupSummary } from '../../../src/ops/snapshot/backup-summary.ts';
+import { listInputs, verifySeries } from '../../../src/ops/snapshot/verify-series.ts';
+import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
+import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
+import { scratch } from '../../support/scratch.ts';
+
+type Row = readonly [name: string, revision: number, ageHours: number, damage?: typeof changeValue];
+
+const verify = (path: string): ReturnType<typeof verifySnapshot> => verifySnapshot(path, {}, plainContext());
+const check = (...paths: string[]): Promise<BackupSummary> =>
+  verifySeries(listInputs(paths), { verify, maxAgeMs: 26 * HOUR_MS });
+const statesOf = ({ backups }: BackupSummary): string[] =>
+  backups.map(({ path, state }) => `${basename(path)} ${state}`);
+
+function folderOf(t: TestContext, ...rows: Row[]): string {
+  const folder = scratch(t);
+  for (const [name, revision, ageHours, damage] of rows)
+    writeBackup(join(folder, name), { revision, ageHours, damage });
+  return folder;
+}
+
+test('orders by state, then by time and not by name', async (t) => {
+  const summary = await check(folderOf(t, ['a', 9, 1], ['b', 5, 50, changeValue], ['c', 7, 25]));
+  assert.deepEqual(statesOf(summary), ['b damaged', 'a good', 'c good']);
+  assert.deepEqual([summary.outcome, summary.isTooOld, summary.hasAdvanced], ['damage', false, true]);
+});
+
+test('fails just above the maximum age, and lets damage take precedence', async (t) => {
+  const judged = async (row: Row): Promise<unknown> => {
+    const { outcome, isTooOld } = await check(folderOf(t, row));
+    return [outcome, isTooOld];
+  };
+  assert.deepEqual(await judged(['a', 2, 25.9]), ['good', false]);
+  assert.deepEqual(await judged(['a', 2, 26.1]), ['failed', true]);
+  assert.deepEqual(await judged(['a', 2, 26.1, changeValue]), ['damage', true]);
+});
+
+test('a file from the future does not hide old backups', async (t) => {
+  const summary = await check(folderOf(t, ['old', 2, 30], ['future', 3, -1000]));
+  assert.deepEqual(
+    [summary.isTooOld, summary.postdated.map(({ path }) => basename(path))],
+    [true, ['future']],
+  );
+});
+
+test('an equal or lower revision has not advanced, and does not fail the check', async (t) => {
+  for (const revision of [5, 4]) {
+    const summary = await check(folderOf(t, ['a', 5, 25], ['b', revision, 1]));
+    assert.deepEqual([summary.hasAdvanced, summary.outcome], [false, 'good']);
+  }
+});
+
+test('compares revisions neither with a damaged backup nor with a link to the newest', async (t) => {
+  const folder = folderOf(t, ['a', 5, 49], ['b', 9, 25, changeValue], ['c', 6, 1]);
+  symlinkSync('c', join(folder, 'latest'));
+  assert.equal((await check(folder)).hasAdvanced, true);
+  assert.equal((await check(join(folder, 'c'))).hasAdvanced, undefined);
+});
+
+test('a directory without a backup fails, even beside a good one', async (t) => {
+  const empty = scratch(t);
+  writeFileSync(join(empty, 'a.db.part'), '');
+  const { outcome, counts } = await check(folderOf(t, ['a', 2, 1]), empty);
+  assert.deepEqual([outcome, counts.good, counts.missing], ['failed', 1, 1]);
+  assert.equal((await verifySeries(listInputs([empty]), { verify })).outcome, 'failed');
+});
+
+test('skips a file that is deleted during the check, but not a dangling link or an undecodable name', async (t) => {
+  const folder = folderOf(t, ['a', 2, 25], ['b', 3, 1]);
+  symlinkSync('nowhere', join(folder, 'c'));
+  writeFileSync(Buffer.concat([Buffer.from(`${folder}/`), Buffer.of(0xff)]), '');
+  const inputs = listInputs([folder]);
+  rmSync(join(folder, 'a'));
+  const summary = await verifySeries(inputs, { verify });
+  assert.deepEqual(summary.skipped, [{ path: join(folder, 'a'), reason: 'removed during the check' }]);
+  assert.deepEqual(statesOf(summary), ['\ufffd missing', 'c missing', 'b good']);
+});
+
+test('a backup of another cluster is not good', async (t) => {
+  const cluster = { endpoint: 'there', isSame: false, reason: 'differs', revision: 9, revisionsBehind: 7 };
+  const summary = await verifySeries(listInputs([folderOf(t, ['a', 2, 1])]), {
+    verify: async (path) => ({ ...(await verify(path)), cluster }),
+  });
+  assert.deepEqual(
+    [summary.outcome, statesOf(summary), summary.newestGood],
+    ['failed', ['a foreign'], undefined],
+  );
+});
