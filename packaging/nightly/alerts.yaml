@@ -1,0 +1,41 @@
+groups:
+  - name: etcdkit
+    rules:
+      - alert: EtcdBackupDamaged
+        expr: etcdkit_backups{state="damaged"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'Damaged backups in {{ $labels.directory }}: {{ $value }}'
+      - alert: EtcdBackupNotVerified
+        expr: etcdkit_backups{state=~"missing|unchecked|foreign"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'Backups in {{ $labels.directory }} are {{ $labels.state }}'
+      - alert: EtcdBackupNoneGood
+        expr: etcdkit_backups{state="good"} == 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'There is no good backup in {{ $labels.directory }}'
+      - alert: EtcdBackupTooOld
+        expr: >-
+          etcdkit_backup_check_timestamp_seconds - etcdkit_backup_newest_good_timestamp_seconds
+          > etcdkit_backup_max_age_seconds
+        labels: { severity: critical }
+        annotations:
+          summary: 'There is no recent good backup in {{ $labels.directory }}'
+      - alert: EtcdBackupRevisionStuck
+        expr: etcdkit_backup_revision_advanced == 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The revision of the backups in {{ $labels.directory }} did not advance'
+      - alert: EtcdBackupCheckStale
+        expr: time() - etcdkit_backup_check_timestamp_seconds > 26 * 3600
+        labels: { severity: critical }
+        annotations:
+          summary: 'The backups in {{ $labels.directory }} were not checked for 26 hours'
+      - alert: EtcdBackupCheckAbsent
+        expr: absent(etcdkit_backup_check_timestamp_seconds)
+        for: 1h
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus receives no metrics of the backup check'
