@@ -4,7 +4,7 @@
  * skipped. Without Go, it prints a warning and exits with 1, unless `ETCDKIT_ORACLE=optional`.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   BUILT_VERSIONS,
@@ -17,6 +17,7 @@ import {
   sourceFolder,
 } from './cache.ts';
 import type { Build } from './cache.ts';
+import { unpackDebian } from './debian.ts';
 
 const say = (text: string): void => void process.stderr.write(`[oracle] ${text}\n`);
 
@@ -68,26 +69,10 @@ function buildFromModules(version: Build): void {
   writeStamp(version);
 }
 
-function downloadPackages(folder: string): void {
-  const download = (): unknown =>
-    run('apt-get', ['download', 'etcd-server', 'etcd-client'], folder, 2 * 60_000);
-  try {
-    download();
-  } catch {
-    say('no package yet: apt-get update');
-    run('apt-get', ['update'], folder, 3 * 60_000);
-    download();
-  }
-}
-
 /** Throws if the distribution has no etcd 3.4. Newer distributions ship later releases. */
 function unpackPackages(): void {
   const folder = emptyFolder('3.4');
-  downloadPackages(folder);
-  for (const name of readdirSync(folder).filter((each) => each.endsWith('.deb'))) {
-    run('dpkg-deb', ['-x', name, '.'], folder, 60_000);
-    rmSync(join(folder, name));
-  }
+  unpackDebian(folder, ['etcd-server', 'etcd-client']);
   const answer = run(join(folder, 'usr', 'bin', 'etcd'), ['--version'], folder, 10_000);
   if (!answer.startsWith('etcd Version: 3.4.')) {
     throw new OracleError(`the packages hold another version: ${answer.split('\n')[0]}`);
