@@ -48,6 +48,16 @@ function* sourceFiles(folder) {
   }
 }
 
+/** Builds in a staging directory and renames it, so that a concurrent command never sees a partial result. */
+async function replaceFolder(folder, write) {
+  const [fresh, old] = [`${folder}.new`, `${folder}.old`];
+  for (const path of [fresh, old]) rmSync(path, { recursive: true, force: true });
+  await write(fresh);
+  if (existsSync(folder)) renameSync(folder, old);
+  renameSync(fresh, folder);
+  rmSync(old, { recursive: true, force: true });
+}
+
 const lockStamp = 'node_modules/.etcdkit-lock';
 const lock = digest(['package-lock.json']) + process.versions.modules;
 if (stampOf(lockStamp) !== lock) {
@@ -58,23 +68,24 @@ if (stampOf(lockStamp) !== lock) {
 
 const buildStamp = 'dist/.etcdkit-sources';
 const sources = digest(
-  [...sourceFiles('src'), ...sourceFiles('test'), 'tsconfig.json', 'package.json', 'build.mjs'].toSorted(
-    (a, b) => (a < b ? -1 : 1),
-  ),
+  [
+    ...sourceFiles('src'),
+    ...sourceFiles('test'),
+    'tsconfig.json',
+    'package.json',
+    'build.mjs',
+    'bin/etcdkit.js',
+    'packaging/bundle.mjs',
+  ].toSorted((a, b) => (a < b ? -1 : 1)),
 );
 if (stampOf(buildStamp) !== sources) {
   const began = Date.now();
   if (!existsSync('dist')) mkdirSync('dist');
   rmSync(buildStamp, { force: true });
   run(process.execPath, ['node_modules/typescript/bin/tsc']);
-  // Builds in a staging directory and renames it, so that a concurrent command never sees a partial bundle.
-  const fresh = 'dist/bundle.new';
-  rmSync(fresh, { recursive: true, force: true });
   const { build } = await import('esbuild');
-  const workers = {
-    'sha256-worker': 'dist/src/bytes/sha256-worker.js',
-    'password-worker': 'dist/src/server/auth/password-worker.js',
-  };
+  const { NATIVE, WORKERS, writePackage } = await import('./packaging/bundle.mjs');
+  await replaceFolder('dist/package', writePackage);
   const options = {
     bundle: true,
     splitting: true,
@@ -84,25 +95,23 @@ if (stampOf(buildStamp) !== sources) {
     minify: true,
     keepNames: true,
     legalComments: 'none',
-    external: ['@node-rs/crc32', 'classic-level', 'yauzl', 'zlib-sync'],
+    external: NATIVE,
     banner: {
       js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
     },
     logLevel: 'warning',
   };
-  await build({ ...options, entryPoints: { main: 'dist/src/cli/main.js', ...workers }, outdir: fresh });
+  // The golden tests evaluate this entry point many times in one process, while its chunks stay loaded.
+  await replaceFolder('dist/bundle', (outdir) =>
+    build({ ...options, entryPoints: { main: 'dist/src/cli/main.js', ...WORKERS }, outdir }),
+  );
   // The crash tests start this program hundreds of times, and a bundle loads much faster.
   rmSync('dist/test/victim', { recursive: true, force: true });
   await build({
     ...options,
-    entryPoints: { main: 'dist/test/crash/victim.js', ...workers },
+    entryPoints: { main: 'dist/test/crash/victim.js', ...WORKERS },
     outdir: 'dist/test/victim',
   });
-  const old = 'dist/bundle.old';
-  rmSync(old, { recursive: true, force: true });
-  if (existsSync('dist/bundle')) renameSync('dist/bundle', old);
-  renameSync(fresh, 'dist/bundle');
-  rmSync(old, { recursive: true, force: true });
   chmodSync('bin/etcdkit.js', statSync('bin/etcdkit.js').mode | 0o111);
   writeFileSync(buildStamp, sources);
   say(`compiled and bundled in ${((Date.now() - began) / 1000).toFixed(1)} s`);

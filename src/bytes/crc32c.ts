@@ -3,7 +3,9 @@
  * which is several times faster. Both return the same values.
  */
 import { createRequire } from 'node:module';
+import { isSea } from 'node:sea';
 import portable from 'crc-32/crc32c.js';
+import { loadEmbeddedAddon } from './embedded.ts';
 
 type Crc = (bytes: Uint8Array, crc: number) => number;
 
@@ -16,8 +18,10 @@ let isNativeTried = false;
 function loadNative(): Crc | undefined {
   isNativeTried = true;
   try {
-    const addon = createRequire(import.meta.url)('@node-rs/crc32') as { crc32c: Crc };
-    native = addon.crc32c;
+    const addon = isSea()
+      ? loadEmbeddedAddon('crc32.node')
+      : createRequire(import.meta.url)('@node-rs/crc32');
+    native = (addon as { crc32c: Crc }).crc32c;
   } catch {
     native = undefined;
   }

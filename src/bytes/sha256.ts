@@ -1,8 +1,9 @@
 /** Computes the SHA-256 of a file's prefix. Large files are hashed concurrently in a worker thread. */
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { type ErrorCode, ToolError } from '../errors.ts';
+import { spawnWorker } from './embedded.ts';
 import { openFile, type Source } from './source.ts';
 
 /** Read size in bytes. A chunk is small enough to stay in the CPU cache of one core. */
@@ -36,9 +37,7 @@ export interface PendingDigest {
   cancel(): void;
 }
 
-/** Starts a worker that does not inherit Node's command-line options, because some, such as `-e`, break its startup. */
-const startWorker = (): Worker =>
-  new Worker(new URL('./sha256-worker.js', import.meta.url), { execArgv: [] });
+const startWorker = (): Worker => spawnWorker(new URL('./sha256-worker.js', import.meta.url));
 
 /** An idle worker that was started in advance. */
 let waiting: Worker | undefined;

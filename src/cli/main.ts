@@ -14,4 +14,6 @@ for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
   });
 }
 
-endWith(await run({ argv, programPath, environment: process.env }));
+// The binary needs CommonJS, which has no top-level await. The first code applies if the command never finishes.
+endWith(EXIT_CODES.failed);
+void run({ argv, programPath, environment: process.env }).then(endWith);

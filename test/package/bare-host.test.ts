@@ -1,4 +1,4 @@
-/** Runs the JavaScript bundle on a host without any installed package, including the optional native ones. */
+/** Runs `etcdkit.cjs` on a host without any installed package, including the optional native ones. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
-import { fixture } from '../support/fixtures.ts';
+import { zipOf } from '../support/archives.ts';
+import { fixture, readFixture } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
@@ -33,15 +34,10 @@ async function outcomeOf(script: string, args: readonly string[]): Promise<Outco
 
 describe('the CLI without node_modules', () => {
   const folder = scratch({ after });
-  const bare = join(folder, 'main.js');
-  before(() => {
-    assert.ok(existsSync(join(ROOT, 'dist', 'bundle', 'main.js')), 'the bundle is there: node build.mjs');
-    cpSync(join(ROOT, 'dist', 'bundle'), folder, { recursive: true });
-    // Sets the module type, as the real package.json does.
-    writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
-  });
+  const bare = join(folder, 'etcdkit.cjs');
+  before(() => cpSync(join(ROOT, 'dist', 'package', 'etcdkit.cjs'), bare));
 
-  for (const name of ['@node-rs/crc32', 'crc-32', 'yargs', 'pino']) {
+  for (const name of ['@node-rs/crc32', 'crc-32', 'yargs', 'pino', 'yauzl']) {
     test(`cannot resolve ${name}`, () => {
       assert.throws(() => createRequire(bare).resolve(name), { code: 'MODULE_NOT_FOUND' });
     });
@@ -78,6 +74,14 @@ describe('the CLI without node_modules', () => {
     assert.equal(code, 5, stderr);
     assert.match(stderr, /npm install classic-level/);
     assert.ok(!existsSync(join(dataDir, 'member', 'snap', 'db')));
+  });
+
+  test('reads a zip', async (t) => {
+    const path = join(scratch(t), 'backup.zip');
+    writeFileSync(path, zipOf({ 'backup.db': readFixture('snap/snap-3.6.db') }));
+    const { code, stdout, stderr } = await outcomeOf(bare, ['snapshot', 'verify', path]);
+    assert.equal(code, 0, stderr);
+    assert.match(stdout, /GOOD/);
   });
 
   test('handles a file that is large enough to be hashed in a worker', async (t) => {

@@ -6,7 +6,8 @@
  * queue has slots.
  * The thread starts with the first job, does not keep the process alive, and is restarted if it dies.
  */
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
+import { spawnWorker } from '../../bytes/embedded.ts';
 import { ToolError } from '../../errors.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { type Clock, MONOTONIC_CLOCK } from '../clock.ts';
@@ -238,12 +239,8 @@ export class Passwords {
   }
 }
 
-/**
- * Starts the worker without inheriting Node's command-line options, because some of them, such as `-e`, are invalid for
- * workers.
- */
 function startWorker(): Worker {
-  return new Worker(new URL('./password-worker.js', import.meta.url), { execArgv: [] });
+  return spawnWorker(new URL('./password-worker.js', import.meta.url));
 }
 
 function isTooLong(password: string): boolean {

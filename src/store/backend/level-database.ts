@@ -2,6 +2,7 @@
  * A writable LevelDB, accessed through classic-level. After a failed write LevelDB rejects further writes, and it
  * loses any data after a partial record. The database is therefore reopened before the next write.
  */
+import { isSea } from 'node:sea';
 import type { ClassicLevel } from 'classic-level';
 import { listNames } from '../../bytes/directory.ts';
 import type { Disk } from '../../bytes/disk.ts';
@@ -176,11 +177,11 @@ export class LevelDatabase {
 
 async function levelMaker(): Promise<(path: string) => Level> {
   const { ClassicLevel } = await import('classic-level').catch((error: unknown) => {
-    throw new UnsupportedError(
-      'level.unavailable',
-      'the level engine needs the package classic-level, which is not installed',
-      { hint: 'install it beside etcdkit: npm install classic-level', cause: error },
-    );
+    const [reason, hint] = isSea()
+      ? ['the etcdkit binary does not contain', 'use the npm package of etcdkit (docs/install.md)']
+      : ['is not installed', 'install it beside etcdkit: npm install classic-level'];
+    const message = `the level engine needs the package classic-level, which ${reason}`;
+    throw new UnsupportedError('level.unavailable', message, { hint, cause: error });
   });
   const options = {
     keyEncoding: 'view',

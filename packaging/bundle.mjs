@@ -1,0 +1,88 @@
+// Writes the files of the npm package from the compiler's output: the program, the library and its types.
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { build } from 'esbuild';
+
+export const WORKERS = {
+  'sha256-worker': 'dist/src/bytes/sha256-worker.js',
+  'password-worker': 'dist/src/server/auth/password-worker.js',
+};
+/** Packages with native code, which cannot be bundled. All of them are optional. */
+export const NATIVE = ['@node-rs/crc32', 'classic-level', 'zlib-sync'];
+
+const COMMON = {
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  legalComments: 'none',
+  logLevel: 'warning',
+};
+const SCRIPT = {
+  ...COMMON,
+  format: 'cjs',
+  minify: true,
+  keepNames: true,
+  external: NATIVE,
+  metafile: true,
+  // A single executable with a code cache cannot run `import()`.
+  supported: { 'dynamic-import': false },
+};
+
+export async function writePackage(folder) {
+  const workers = await build({ ...SCRIPT, entryPoints: WORKERS, outdir: folder, write: false, define: { 'import.meta.url': '__filename' } });
+  const code = workers.outputFiles.map(({ path, text }) => [posix.basename(path), `'use strict';${text}`]);
+  const define = { EMBEDDED_WORKERS: JSON.stringify(Object.fromEntries(code)) };
+  const versionCheck = readFileSync('bin/etcdkit.js', 'utf8').replace(/^require\(.*\n/m, '');
+  const program = await build({
+    ...SCRIPT,
+    entryPoints: ['dist/src/cli/main.js'],
+    outfile: join(folder, 'etcdkit.cjs'),
+    define: { ...define, 'import.meta.url': '__fileUrl' },
+    banner: { js: `${versionCheck}const __fileUrl = require('node:url').pathToFileURL(__filename).href;` },
+  });
+  await build({
+    ...COMMON,
+    format: 'esm',
+    packages: 'external',
+    entryPoints: ['dist/src/index.js'],
+    outfile: join(folder, 'index.js'),
+    define,
+  });
+  writeTypes(folder);
+  const inputs = [workers, program].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  writeFileSync(join(folder, 'THIRD-PARTY.txt'), licensesOf(inputs));
+}
+
+/** Joins the declarations that the library's entry reaches into one file, with an ambient module for each. */
+function writeTypes(folder) {
+  const modules = new Set(['index']);
+  let joined = '';
+  // Iterating a set also visits the items that are added meanwhile.
+  for (const name of modules) {
+    const text = readFileSync(`dist/src/${name}.d.ts`, 'utf8')
+      .replaceAll(/^(export )?declare /gm, '$1')
+      .replaceAll(/(from |import ?\(?)['"](\.[^'"]+)\.[jt]s['"]/g, (_, keyword, path) => {
+        const target = posix.join(posix.dirname(name), path);
+        modules.add(target);
+        return `${keyword}'etcdkit:${target}'`;
+      });
+    joined += `declare module 'etcdkit:${name}' {\n${text}}\n`;
+  }
+  writeFileSync(join(folder, 'modules.d.ts'), joined);
+  const entry = `/// <reference path="./modules.d.ts" />\nexport * from 'etcdkit:index';\n`;
+  writeFileSync(join(folder, 'index.d.ts'), entry);
+}
+
+/** Returns the license texts of the packages that the given files belong to. */
+export function licensesOf(paths) {
+  const folders = paths.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []);
+  const sections = [...new Set(folders)]
+    .sort((a, b) => (a < b ? -1 : 1))
+    .map((folder) => {
+      const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+      const files = readdirSync(folder).filter((file) => /^(?:licen[sc]e|notice)/i.test(file));
+      const texts = files.map((file) => readFileSync(join(folder, file), 'utf8'));
+      return `==== ${name} ${version} (${license})\n\n${texts.join('\n')}\n`;
+    });
+  return sections.join('');
+}

@@ -1,0 +1,47 @@
+/** Checks the files that `npm pack` selects, the joined type declarations, and the check of Node's version. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fixture } from '../support/fixtures.ts';
+import { projectRoot } from '../support/project.ts';
+import { scratch } from '../support/scratch.ts';
+
+const ROOT = projectRoot();
+
+test('the package has few files, includes the docs, and provides the program and the types', (t) => {
+  const listing = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], { cwd: ROOT, stdio: 'pipe' });
+  const [{ files }] = JSON.parse(listing.toString()) as [{ files: Array<{ path: string }> }];
+  const paths = files.map(({ path }) => path);
+  assert.ok(paths.includes('docs/install.md'));
+  assert.ok(paths.filter((path) => !path.startsWith('docs/')).length <= 12, paths.join('\n'));
+
+  const cwd = scratch(t);
+  const installed = join(cwd, 'node_modules/etcdkit');
+  for (const path of paths) cpSync(join(ROOT, path), join(installed, path));
+  const verify = [join(installed, 'bin/etcdkit.js'), 'snapshot', 'verify', fixture('snap/snap-3.6.db')];
+  assert.match(execFileSync(process.execPath, verify).toString(), /GOOD/);
+
+  writeFileSync(
+    join(cwd, 'use.mts'),
+    `import { plainContext, snapshotStatus, type StatusReport } from 'etcdkit';
+    const report: StatusReport = await snapshotStatus('backup.db', plainContext());
+    export const wrong: string = report.hash;`,
+  );
+  const flags = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')];
+  const { stdout } = spawnSync(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), ...flags, 'use.mts'], { cwd });
+  assert.match(stdout.toString(), /^use\.mts\(3,\d+\): error TS2322: Type 'number' is not assignable to type 'string'\.\n$/);
+});
+
+for (const program of ['bin/etcdkit.js', 'dist/package/etcdkit.cjs']) {
+  test(`${program} rejects a Node that is too old`, (t) => {
+    const preload = join(scratch(t), 'version.cjs');
+    for (const [version, code] of [['18.20.4', 5], ['20.9.0', 5], ['20.19.0', 0], ['22.1.0', 0]] as const) {
+      writeFileSync(preload, `Object.defineProperty(process.versions, 'node', { value: '${version}' });`);
+      const { status, stderr } = spawnSync(process.execPath, ['-r', preload, join(ROOT, program), 'version']);
+      assert.equal(status, code, version);
+      assert.equal(stderr.includes(`needs Node.js 20.19 or later, but this is Node.js ${version}`), code !== 0);
+    }
+  });
+}
