@@ -66,15 +66,19 @@ const ARCHIVE_NOTE =
  */
 const hasInputPath = ({ operands }: Command): boolean => /^<(?:file|dir|before)(?!\|-)/.test(operands.usage);
 
-function describeCommand(help: Argv, command: Command, program: string): void {
+/** Returns the first paragraphs of a command's help: the usage line, the summary and the details. */
+export function helpParagraphs(command: Command, program: string): string[] {
   const usage = [program, command.name, command.operands.usage, '[flags]'].filter((part) => part !== '');
-  const paragraphs = [
+  return [
     usage.join(' '),
     command.summary,
     command.detail,
     hasInputPath(command) ? ARCHIVE_NOTE : undefined,
-  ];
-  help.usage(paragraphs.filter((text) => text !== undefined).join('\n\n'));
+  ].filter((text) => text !== undefined);
+}
+
+function describeCommand(help: Argv, command: Command, program: string): void {
+  help.usage(helpParagraphs(command, program).join('\n\n'));
   describeFlags(help, command.flags, 'Flags:');
   for (const name of command.required ?? []) help.demandOption(name);
   help.epilogue(exampleText([command], program));

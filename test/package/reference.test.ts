@@ -1,0 +1,161 @@
+/**
+ * Generates `docs/commands.md` and the man page from the definitions of the commands, and fails if they are out of date.
+ * `ETCDKIT_GOLDEN=write node test/run.mjs unit package/reference` rewrites them.
+ */
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import type { Command } from '../../src/cli/command.ts';
+import { loadCommands } from '../../src/cli/commands.ts';
+import { type Ending, EXIT_CODES } from '../../src/cli/exit.ts';
+import { type Flags, flagText } from '../../src/cli/flags.ts';
+import { helpParagraphs } from '../../src/cli/parse.ts';
+import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
+import { VERSION } from '../../src/cli/version.ts';
+import { GOLDEN_VARIABLE } from '../support/golden.ts';
+import { projectRoot } from '../support/project.ts';
+
+const REWRITE = `${GOLDEN_VARIABLE}=write node test/run.mjs unit package/reference`;
+const NOTICE = `Generated from the definitions of the commands. To update: ${REWRITE}`;
+const INTRODUCTION =
+  'etcdkit works directly on the files of etcd 3.4 to 3.7. Commands that inspect an input never modify it. Command names can be abbreviated, as in snap stat. Data goes to stdout, everything else to stderr.';
+
+const MEANINGS: Record<Ending, string> = {
+  good: 'Success',
+  different: 'The inputs differ (diff, compare)',
+  failed: 'Failed: no such file, disk full, timed out (diff and compare exit with 2 instead)',
+  usage: 'Invalid flags or arguments',
+  damage: 'Damage found, or a recovery is incomplete',
+  refused: 'Refused: the target exists, a running etcd holds the lock, or etcd would not start',
+  unsupported: 'Unsupported version or feature',
+  interrupted: 'Interrupted; no partial output remains',
+};
+
+type Row = readonly [term: string, description: string];
+
+const EXIT_ROWS = Object.entries(EXIT_CODES).map(([ending, code]): Row => [
+  String(code),
+  MEANINGS[ending as Ending],
+]);
+
+function flagRows(flags: Flags, required: readonly string[] = []): Row[] {
+  return Object.entries(flags)
+    .filter(([, flag]) => !flag.isHidden)
+    .map(([name, flag]) => {
+      const value = flag.kind === 'duration' ? 'DURATION' : flag.kind === 'integer' ? 'N' : 'VALUE';
+      const operand = flag.kind === 'boolean' ? '' : flag.bare === undefined ? ` ${value}` : ' [N]';
+      const description = [
+        flag.text,
+        flag.words ? `: ${flag.words.join(', ')}` : '',
+        flag.default ? ` (default: ${flag.default})` : '',
+        required.includes(name) ? ' (required)' : '',
+      ];
+      return [`${flag.short ? `-${flag.short}, ` : ''}${flagText(name)}${operand}`, description.join('')];
+    });
+}
+
+const markdown = (text: string): string => text.replace(/[\\<*|]/g, '\\$&');
+
+function markdownTable(heading: string, rows: readonly Row[]): string[] {
+  const lines = rows.map(([term, description]) => `| \`${term}\` | ${markdown(description)} |`);
+  return rows.length === 0 ? [] : [[`| ${heading} | meaning |`, '|---|---|', ...lines].join('\n')];
+}
+
+function markdownSection(command: Command): string[] {
+  const [usage, summary, ...details] = helpParagraphs(command, 'etcdkit');
+  const examples = command.examples.map(([line, purpose]) => `# ${purpose}\netcdkit ${line}`);
+  return [
+    `## ${command.name}`,
+    `\`${usage}\``,
+    ...[`${summary}.`, ...details].map(markdown),
+    ...markdownTable('flag', flagRows(command.flags, command.required)),
+    ['```sh', ...examples, '```'].join('\n'),
+  ];
+}
+
+function markdownPage(commands: readonly Command[]): string {
+  const index = commands.map(
+    ({ name, summary }) => `| [${name}](#${name.replace(' ', '-')}) | ${markdown(summary)} |`,
+  );
+  const blocks = [
+    `<!-- ${NOTICE} -->`,
+    '# Commands',
+    INTRODUCTION,
+    ['| command | purpose |', '|---|---|', ...index].join('\n'),
+    '## Global flags',
+    ...markdownTable('flag', flagRows(GLOBAL_FLAGS)),
+    '## Exit codes',
+    ...markdownTable('code', EXIT_ROWS),
+    ...commands.flatMap(markdownSection),
+  ];
+  return `${blocks.join('\n\n')}\n`;
+}
+
+/** Escapes text for roff. Dashes and quotes stay ASCII, so that commands can be copied from the page. */
+function roff(text: string): string {
+  return text
+    .replaceAll('\\', '\\e')
+    .replaceAll('-', '\\-')
+    .replaceAll("'", '\\(aq')
+    .replace(/^\./gm, '\\&.')
+    .replace(
+      /[^\n -~]/gu,
+      (sign) => `\\[u${sign.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}]`,
+    );
+}
+
+const roffList = (rows: readonly Row[]): string[] =>
+  rows.flatMap(([term, description]) => ['.TP', `\\fB${roff(term)}\\fR`, roff(description)]);
+
+function roffSection(command: Command): string[] {
+  const [usage = '', summary, ...details] = helpParagraphs(command, 'etcdkit');
+  return [
+    `.SS ${roff(usage)}`,
+    [`${summary}.`, ...details].map(roff).join('\n.PP\n'),
+    ...roffList(flagRows(command.flags, command.required)),
+    '.PP',
+    '.nf',
+    ...command.examples.flatMap(([line, purpose]) => [roff(`# ${purpose}`), roff(`etcdkit ${line}`)]),
+    '.fi',
+  ];
+}
+
+function manPage(commands: readonly Command[]): string {
+  const lines = [
+    `.\\" ${NOTICE}`,
+    `.TH ETCDKIT 1 "" "etcdkit ${VERSION}" "User Commands"`,
+    '.nh',
+    '.ad l',
+    '.SH NAME',
+    'etcdkit \\- recover and maintain etcd data offline',
+    '.SH SYNOPSIS',
+    '\\fBetcdkit\\fR \\fIcommand\\fR [\\fIflags\\fR]',
+    '.SH DESCRIPTION',
+    roff(INTRODUCTION),
+    '.SH GLOBAL FLAGS',
+    ...roffList(flagRows(GLOBAL_FLAGS)),
+    '.SH COMMANDS',
+    ...commands.flatMap(roffSection),
+    '.SH EXIT STATUS',
+    ...roffList(EXIT_ROWS),
+    '.SH SEE ALSO',
+    '\\fBetcd\\fR(1), \\fBetcdctl\\fR(1)',
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+for (const [name, generate] of [
+  ['docs/commands.md', markdownPage],
+  ['packaging/etcdkit.1', manPage],
+] as const) {
+  test(`${name} is up to date`, async () => {
+    const path = join(projectRoot(), name);
+    const text = generate(await loadCommands());
+    if (process.env[GOLDEN_VARIABLE] === 'write') {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, text);
+    }
+    assert.ok(readFileSync(path, 'utf8') === text, `${name} is out of date; run ${REWRITE}`);
+  });
+}
