@@ -102,6 +102,7 @@ if (
   say('the binary is built on Linux, on and for x64 or arm64: npm run build:binary -- [x64|arm64] [--fast]');
   process.exit(2);
 }
+mkdirSync(CACHE, { recursive: true });
 for (const arch of architectures) writeArchive(arch);
 copyFileSync(PROGRAM, 'release/etcdkit.cjs');
 writeSums();

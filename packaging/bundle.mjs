@@ -29,7 +29,13 @@ const SCRIPT = {
 };
 
 export async function writePackage(folder) {
-  const workers = await build({ ...SCRIPT, entryPoints: WORKERS, outdir: folder, write: false, define: { 'import.meta.url': '__filename' } });
+  const workers = await build({
+    ...SCRIPT,
+    entryPoints: WORKERS,
+    outdir: folder,
+    write: false,
+    define: { 'import.meta.url': '__filename' },
+  });
   const code = workers.outputFiles.map(({ path, text }) => [posix.basename(path), `'use strict';${text}`]);
   const define = { EMBEDDED_WORKERS: JSON.stringify(Object.fromEntries(code)) };
   const versionCheck = readFileSync('bin/etcdkit.js', 'utf8').replace(/^require\(.*\n/m, '');

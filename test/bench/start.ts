@@ -8,7 +8,9 @@ import { RELEASE_NAME, releaseFile } from '../release/image.ts';
 
 const ROUNDS = 61;
 
-const runtime = readdirSync(releaseFile('.cache')).findLast((name) => name.startsWith(`node-linux-${process.arch}-`));
+const runtime = readdirSync(releaseFile('.cache')).findLast((name) =>
+  name.startsWith(`node-linux-${process.arch}-`),
+);
 const binary = releaseFile(`${RELEASE_NAME}/etcdkit`);
 const commands = [
   { name: 'node -e 0', file: releaseFile(`.cache/${runtime}/bin/node`), args: ['-e', '0'] },
@@ -28,5 +30,7 @@ const medians = commands.map(({ times }) => times.sort((a, b) => a - b)[ROUNDS >
 for (const [index, { name, times }] of commands.entries()) {
   const median = medians[index]!;
   const ratio = (median / medians[0]!).toFixed(2);
-  process.stdout.write(`${name.padEnd(16)} fastest ${times[0]!.toFixed(1)} ms, median ${median.toFixed(1)} ms, ${ratio} x\n`);
+  process.stdout.write(
+    `${name.padEnd(16)} fastest ${times[0]!.toFixed(1)} ms, median ${median.toFixed(1)} ms, ${ratio} x\n`,
+  );
 }

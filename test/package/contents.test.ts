@@ -11,7 +11,10 @@ import { scratch } from '../support/scratch.ts';
 const ROOT = projectRoot();
 
 test('the package has few files, includes the docs, and provides the program and the types', (t) => {
-  const listing = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], { cwd: ROOT, stdio: 'pipe' });
+  const listing = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], {
+    cwd: ROOT,
+    stdio: 'pipe',
+  });
   const [{ files }] = JSON.parse(listing.toString()) as [{ files: Array<{ path: string }> }];
   const paths = files.map(({ path }) => path);
   assert.ok(paths.includes('docs/install.md'));
@@ -29,19 +32,43 @@ test('the package has few files, includes the docs, and provides the program and
     const report: StatusReport = await snapshotStatus('backup.db', plainContext());
     export const wrong: string = report.hash;`,
   );
-  const flags = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')];
-  const { stdout } = spawnSync(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), ...flags, 'use.mts'], { cwd });
-  assert.match(stdout.toString(), /^use\.mts\(3,\d+\): error TS2322: Type 'number' is not assignable to type 'string'\.\n$/);
+  const flags = [
+    '--noEmit',
+    '--strict',
+    '--module',
+    'nodenext',
+    '--types',
+    'node',
+    '--typeRoots',
+    join(ROOT, 'node_modules/@types'),
+  ];
+  const { stdout } = spawnSync(
+    process.execPath,
+    [join(ROOT, 'node_modules/typescript/bin/tsc'), ...flags, 'use.mts'],
+    { cwd },
+  );
+  assert.match(
+    stdout.toString(),
+    /^use\.mts\(3,\d+\): error TS2322: Type 'number' is not assignable to type 'string'\.\n$/,
+  );
 });
 
 for (const program of ['bin/etcdkit.js', 'dist/package/etcdkit.cjs']) {
   test(`${program} rejects a Node that is too old`, (t) => {
     const preload = join(scratch(t), 'version.cjs');
-    for (const [version, code] of [['18.20.4', 5], ['20.9.0', 5], ['20.19.0', 0], ['22.1.0', 0]] as const) {
+    for (const [version, code] of [
+      ['18.20.4', 5],
+      ['20.9.0', 5],
+      ['20.19.0', 0],
+      ['22.1.0', 0],
+    ] as const) {
       writeFileSync(preload, `Object.defineProperty(process.versions, 'node', { value: '${version}' });`);
       const { status, stderr } = spawnSync(process.execPath, ['-r', preload, join(ROOT, program), 'version']);
       assert.equal(status, code, version);
-      assert.equal(stderr.includes(`needs Node.js 20.19 or later, but this is Node.js ${version}`), code !== 0);
+      assert.equal(
+        stderr.includes(`needs Node.js 20.19 or later, but this is Node.js ${version}`),
+        code !== 0,
+      );
     }
   });
 }

@@ -2,7 +2,17 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, chownSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import { debianPackages } from '../oracle/debian.ts';
@@ -37,7 +47,10 @@ function workspace(t: TestContext): string {
   return folder;
 }
 
-function optionsIn(cwd: string, variables = {}): { cwd: string; uid: number; gid: number; env: NodeJS.ProcessEnv } {
+function optionsIn(
+  cwd: string,
+  variables = {},
+): { cwd: string; uid: number; gid: number; env: NodeJS.ProcessEnv } {
   return { cwd, uid: USER, gid: USER, env: { PATH: home, TMPDIR: cwd, ...variables } };
 }
 
@@ -54,10 +67,17 @@ function succeed(cwd: string, ...args: string[]): string {
 test('the archive has the man page, completions and licenses, and matches SHA256SUMS', () => {
   assert.match(readFileSync(join(installed, 'etcdkit.1'), 'utf8'), /^\.TH "?ETCDKIT/im);
   assert.deepEqual(readdirSync(join(installed, 'completions')), ['_etcdkit', 'etcdkit.bash', 'etcdkit.fish']);
-  assert.equal(readFileSync(join(installed, 'completions/etcdkit.bash'), 'utf8'), succeed(home, 'completion', 'bash'));
-  assert.match(readFileSync(join(installed, 'THIRD-PARTY.txt'), 'utf8'), /^==== yauzl [^]*^==== Node\.js 24/m);
+  assert.equal(
+    readFileSync(join(installed, 'completions/etcdkit.bash'), 'utf8'),
+    succeed(home, 'completion', 'bash'),
+  );
+  assert.match(
+    readFileSync(join(installed, 'THIRD-PARTY.txt'), 'utf8'),
+    /^==== yauzl [^]*^==== Node\.js 24/m,
+  );
   const checked = execFileSync('sha256sum', ['-c', 'SHA256SUMS'], { cwd: releaseFile(''), encoding: 'utf8' });
-  for (const name of [`${RELEASE_NAME}.tar.gz`, 'etcdkit.cjs']) assert.ok(checked.includes(`${name}: OK`), checked);
+  for (const name of [`${RELEASE_NAME}.tar.gz`, 'etcdkit.cjs'])
+    assert.ok(checked.includes(`${name}: OK`), checked);
 });
 
 test('runs the drill', (t) => {
@@ -101,14 +121,18 @@ test('hashes a large backup in a worker', (t) => {
   assert.match(etcdkit(cwd, ['snapshot', 'status', 'bad.db']).stderr, /SHA-256/);
 });
 
-test('loads the CRC addon and leaves no file of it behind', { skip: process.arch !== 'x64' && 'x64 only' }, (t) => {
-  const cwd = workspace(t);
-  succeed(cwd, 'snapshot', 'restore', 'backup.db', '--data-dir=data');
-  const { status, stderr } = etcdkit(cwd, ['snapshot', 'verify', 'data'], { LD_DEBUG: 'files' });
-  assert.equal(status, 0);
-  assert.match(stderr, /calling init: .*crc32\.node/);
-  assert.deepEqual(readdirSync(cwd), ['backup.db', 'data']);
-});
+test(
+  'loads the CRC addon and leaves no file of it behind',
+  { skip: process.arch !== 'x64' && 'x64 only' },
+  (t) => {
+    const cwd = workspace(t);
+    succeed(cwd, 'snapshot', 'restore', 'backup.db', '--data-dir=data');
+    const { status, stderr } = etcdkit(cwd, ['snapshot', 'verify', 'data'], { LD_DEBUG: 'files' });
+    assert.equal(status, 0);
+    assert.match(stderr, /calling init: .*crc32\.node/);
+    assert.deepEqual(readdirSync(cwd), ['backup.db', 'data']);
+  },
+);
 
 test('rejects the level engine with a hint', (t) => {
   const cwd = workspace(t);
@@ -121,7 +145,10 @@ test('rejects the level engine with a hint', (t) => {
 test('behaves as etcdutl under that name', (t) => {
   const cwd = workspace(t);
   symlinkSync(BINARY, join(cwd, 'etcdutl'));
-  assert.match(execFileSync(join(cwd, 'etcdutl'), ['version'], optionsIn(cwd)).toString(), /^etcdutl version: 3\.6/);
+  assert.match(
+    execFileSync(join(cwd, 'etcdutl'), ['version'], optionsIn(cwd)).toString(),
+    /^etcdutl version: 3\.6/,
+  );
 });
 
 test('prints no warning if NODE_OPTIONS invalidates the code cache', () => {
@@ -138,8 +165,19 @@ test('with only libc6, libstdc++6 and libgcc-s1, restores a directory from which
   const { code, stderr } = await runInRoot(
     root,
     { User: `${USER}:${USER}`, Env: [], Entrypoint: ['/opt/etcdkit'] },
-    ['snapshot', 'restore', '/work/backup.db', '--data-dir=/work/data', '--name=a', `--initial-cluster=a=${peer}`, `--initial-advertise-peer-urls=${peer}`],
-    [{ source: installed, target: '/opt', isReadOnly: true }, { source: cwd, target: '/work' }],
+    [
+      'snapshot',
+      'restore',
+      '/work/backup.db',
+      '--data-dir=/work/data',
+      '--name=a',
+      `--initial-cluster=a=${peer}`,
+      `--initial-advertise-peer-urls=${peer}`,
+    ],
+    [
+      { source: installed, target: '/opt', isReadOnly: true },
+      { source: cwd, target: '/work' },
+    ],
   );
   assert.equal(code, 0, stderr);
   const etcd = await startAlone('3.6', { dataDir: join(cwd, 'data'), name: 'a', ports });

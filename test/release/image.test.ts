@@ -10,13 +10,17 @@ import { IMAGE_USER, runInImage } from './image.ts';
 const BACKUPS = { source: fixture('snap'), target: '/backups', isReadOnly: true };
 
 test('runs as an unprivileged user, who cannot write to the root', async () => {
-  const { stdout, stderr } = await runInImage(['id -u; id -g; touch /tmp/file'], { entrypoint: ['/bin/sh', '-c'] });
+  const { stdout, stderr } = await runInImage(['id -u; id -g; touch /tmp/file'], {
+    entrypoint: ['/bin/sh', '-c'],
+  });
   assert.equal(stdout, `${IMAGE_USER}\n${IMAGE_USER}\n`);
   assert.match(stderr, /Read-only file system/);
 });
 
 test('verifies a backup without any writable directory', async () => {
-  const { code, stdout, stderr } = await runInImage(['snapshot', 'verify', '/backups/snap-3.6.db'], { mounts: [BACKUPS] });
+  const { code, stdout, stderr } = await runInImage(['snapshot', 'verify', '/backups/snap-3.6.db'], {
+    mounts: [BACKUPS],
+  });
   assert.equal(code, 0, stderr);
   assert.match(stdout, /GOOD/);
 });

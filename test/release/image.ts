@@ -57,8 +57,24 @@ export function runInRoot(
   for (const { target } of all) mkdirSync(join(root, target), { recursive: true });
   const steps = [
     ['mount', '--bind', '-o', 'ro', root, root],
-    ...all.map(({ source, target, isReadOnly }: Mount) => ['mount', ...(isReadOnly ? ['--bind', '-o', 'ro'] : ['--rbind']), source, join(root, target)]),
-    ['exec', 'env', '-i', ...Env, '/usr/sbin/chroot', `--userspec=${User}`, '--groups=', root, ...Entrypoint, ...args],
+    ...all.map(({ source, target, isReadOnly }: Mount) => [
+      'mount',
+      ...(isReadOnly ? ['--bind', '-o', 'ro'] : ['--rbind']),
+      source,
+      join(root, target),
+    ]),
+    [
+      'exec',
+      'env',
+      '-i',
+      ...Env,
+      '/usr/sbin/chroot',
+      `--userspec=${User}`,
+      '--groups=',
+      root,
+      ...Entrypoint,
+      ...args,
+    ],
   ];
   const script = steps.map((words) => words.map(quote).join(' ')).join('\n');
   return new Promise((resolve, reject) => {
@@ -80,7 +96,10 @@ export function unpackedImage(): { root: string; config: ImageConfig } {
   execFileSync('tar', ['-xf', releaseFile(`${RELEASE_NAME}.oci.tar`), '-C', folder]);
   const blob = ({ digest, size }: Descriptor): Buffer => {
     const bytes = readFileSync(join(folder, 'blobs', digest.replace(':', '/')));
-    assert.deepEqual([`sha256:${createHash('sha256').update(bytes).digest('hex')}`, bytes.length], [digest, size]);
+    assert.deepEqual(
+      [`sha256:${createHash('sha256').update(bytes).digest('hex')}`, bytes.length],
+      [digest, size],
+    );
     return bytes;
   };
   const index = JSON.parse(readFileSync(join(folder, 'index.json'), 'utf8'));
@@ -88,7 +107,8 @@ export function unpackedImage(): { root: string; config: ImageConfig } {
   const root = join(folder, 'root');
   mkdirSync(root);
   chmodSync(root, 0o755);
-  for (const layer of manifest.layers) execFileSync('tar', ['-xzpf', '-', '-C', root], { input: blob(layer) });
+  for (const layer of manifest.layers)
+    execFileSync('tar', ['-xzpf', '-', '-C', root], { input: blob(layer) });
   unpacked = { root, config: JSON.parse(blob(manifest.config).toString()).config };
   return unpacked;
 }
