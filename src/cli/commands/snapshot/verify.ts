@@ -74,6 +74,8 @@ async function run(call: VerifyCall): Promise<Ending> {
     flags.summary || format === 'prometheus' ? undefined : verdictPrinter(call, flags.json, hasDirectory);
   const verifyOne = await loadVerifier(server);
   const context = await call.context();
+  // A summary has one line per backup, so notices about unpacking go to the log.
+  if (!printer) context.tell = (line) => context.log.info({}, line);
   const summary = await verifySeries(inputs, {
     maxAgeMs: flags['max-age'],
     verify: (path, onFinding) =>
