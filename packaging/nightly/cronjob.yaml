@@ -22,7 +22,8 @@ spec:
               effect: NoSchedule
           containers:
             - name: verify
-              image: registry.example.com/etcdkit:latest # Change: your copy of the image.
+              image: localhost/etcdkit:0.1.0 # Imported on the node, or use your registry.
+              imagePullPolicy: IfNotPresent
               args:
                 - snapshot
                 - verify

@@ -1,0 +1,197 @@
+// Runs the commands of the manifests in packaging/nightly in the image, and checks their metrics and the alert rules with
+// promtool.
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { parse, stringify } from 'yaml';
+import { debianPackages } from '../oracle/debian.ts';
+import { changeValue, writeBackup } from '../support/backup-series.ts';
+import { projectRoot } from '../support/project.ts';
+import { scratch } from '../support/scratch.ts';
+import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedImage } from './image.ts';
+
+const MANIFESTS = join(projectRoot(), 'packaging', 'nightly');
+const manifest = (name: string): string => readFileSync(join(MANIFESTS, name), 'utf8');
+const podOf = (name: string) => parse(manifest(name)).spec.jobTemplate.spec.template.spec;
+const POD = podOf('cronjob.yaml');
+const [CONTAINER] = POD.containers;
+
+/** Host directories for the volumes of the CronJob. */
+type Volumes = Record<'backups' | 'metrics' | 'tmp', string>;
+
+function volumesOf(t: TestContext): Volumes {
+  const folder = scratch(t);
+  const volumes = {
+    backups: join(folder, 'backups'),
+    metrics: join(folder, 'metrics'),
+    tmp: join(folder, 'tmp'),
+  };
+  for (const path of Object.values(volumes)) {
+    mkdirSync(path);
+    chownSync(path, IMAGE_USER, IMAGE_USER);
+  }
+  return volumes;
+}
+
+/** Runs the container of the CronJob with its arguments, mounts and user. */
+function runJob(volumes: Volumes, { runAsUser, runAsGroup } = CONTAINER.securityContext): Promise<Outcome> {
+  const mounts: Mount[] = [];
+  for (const { name, mountPath, readOnly = false } of CONTAINER.volumeMounts)
+    mounts.push({ source: volumes[name as keyof Volumes], target: mountPath, isReadOnly: readOnly });
+  const { root, config } = unpackedImage();
+  return runInRoot(root, { ...config, User: `${runAsUser}:${runAsGroup}` }, CONTAINER.args, mounts);
+}
+
+function promtool(args: readonly string[], input = ''): void {
+  const program = join(debianPackages('prometheus', ['prometheus']), 'usr', 'bin', 'promtool');
+  const { error, status, stdout, stderr } = spawnSync(program, args, { input, encoding: 'utf8' });
+  assert.ifError(error);
+  assert.equal(status, 0, stdout + stderr);
+}
+
+/** Returns the metrics that the job wrote, after promtool has accepted them. */
+function metricsIn({ metrics }: Volumes): string {
+  assert.deepEqual(readdirSync(metrics), ['etcdkit.prom']);
+  const path = join(metrics, 'etcdkit.prom');
+  assert.equal(statSync(path).mode & 0o777, 0o644);
+  const text = readFileSync(path, 'utf8');
+  promtool(['check', 'metrics'], text);
+  return text;
+}
+
+/** Asserts which alerts fire if Prometheus scrapes `metrics` for some hours after the check. */
+function assertAlerts(t: TestContext, metrics: string, expected: readonly string[], hours = 23): void {
+  // promtool's clock starts at 0, so all times are shifted by the time of the check.
+  const checked = Number(/^etcdkit_backup_check_timestamp_seconds\S* (\d+)$/m.exec(metrics)?.[1]);
+  const inputs = Array.from(metrics.matchAll(/^(etcdkit_.*) (\S+)$/gm), ([, series, value]) => ({
+    series,
+    values: `${Number(value) - (series!.includes('_timestamp_') ? checked : 0)}+0x${hours * 12}`,
+  }));
+  const firing = {
+    expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+    eval_time: `${hours}h`,
+    exp_samples: expected.map((name) => ({ labels: `{alertname="EtcdBackup${name}"}`, value: 1 })),
+  };
+  const tests = [{ interval: '5m', input_series: inputs, promql_expr_test: [firing] }];
+  const path = join(scratch(t), 'rules-test.yaml');
+  writeFileSync(
+    path,
+    stringify({ rule_files: [join(MANIFESTS, 'alerts.yaml')], evaluation_interval: '30m', tests }),
+  );
+  promtool(['test', 'rules', path]);
+}
+
+/** Kinds of damage by the number of the backup. */
+const DAMAGE: Record<number, (bytes: Buffer) => Uint8Array> = {
+  3: changeValue,
+  11: (bytes) => bytes.subarray(0, 10_000),
+  19: () => new Uint8Array(),
+  27: (bytes) => bytes.fill(0, 8192, 12_288),
+  35: () => Buffer.from('<html>403 Forbidden</html>\n'),
+  43: (bytes) => gzipSync(bytes).subarray(0, -100),
+};
+
+test('the CronJob finds 6 damaged backups among 50, as the non-root user of the image', async (t) => {
+  const volumes = volumesOf(t);
+  for (let night = 1; night <= 50; night++) {
+    // Some of the intact backups are compressed, so the job needs its temporary directory.
+    const damage = DAMAGE[night] ?? (night % 10 === 0 ? gzipSync : undefined);
+    const spec = { revision: night + 1, ageHours: (50 - night) * 24 + 2, damage };
+    writeBackup(join(volumes.backups, `night-${night}.db`), spec);
+  }
+  writeFileSync(join(volumes.backups, 'night-51.db.part'), 'incomplete');
+
+  const { code, stdout, stderr } = await runJob(volumes);
+  assert.equal(stderr, 'skipped /backups/night-51.db.part: temporary file\n');
+  const lines = stdout.trimEnd().split('\n');
+  assert.deepEqual([code, lines.length, lines.at(-1)], [3, 51, '50 backups: 44 good, 6 damaged']);
+  const damaged = Object.keys(DAMAGE).reverse();
+  assert.deepEqual(
+    lines.slice(0, 6).map((line) => /^DAMAGED +\/backups\/night-(\d+)\.db /.exec(line)?.[1]),
+    damaged,
+  );
+
+  const { uid, gid } = statSync(join(volumes.metrics, 'etcdkit.prom'));
+  assert.deepEqual([`${uid}:${gid}`, uid], [unpackedImage().config.User, IMAGE_USER]);
+  const metrics = metricsIn(volumes);
+  assert.match(metrics, /^etcdkit_backups\{directory="\/backups",state="good"\} 44$/m);
+  assert.match(metrics, /^etcdkit_backup_newest_good_revision\S* 51$/m);
+  assert.deepEqual(metrics.match(/(?<=^etcdkit_backup_failed.*night-)\d+/gm), damaged);
+  assertAlerts(t, metrics, ['Damaged']);
+});
+
+type Backup = Parameters<typeof writeBackup>[1];
+const OLDER: Backup = { revision: 5, ageHours: 49 };
+const CASES: ReadonlyArray<[name: string, backups: Backup[], code: number, alerts: string[]]> = [
+  ['old backups', [OLDER, { revision: 6, ageHours: 27 }], 1, ['TooOld']],
+  ['a revision that did not advance', [OLDER, { revision: 5, ageHours: 2 }], 0, ['RevisionStuck']],
+  [
+    'a damaged newest backup',
+    [OLDER, { revision: 6, ageHours: 2, damage: changeValue }],
+    3,
+    ['Damaged', 'TooOld'],
+  ],
+  ['an empty directory', [], 1, ['NoneGood', 'NotVerified', 'TooOld']],
+];
+
+for (const [name, backups, code, alerts] of CASES) {
+  test(`alerts on ${name}`, async (t) => {
+    const volumes = volumesOf(t);
+    for (const [i, backup] of backups.entries()) writeBackup(join(volumes.backups, `"${i}\\\n.db`), backup);
+    assert.equal((await runJob(volumes)).code, code);
+    assertAlerts(t, metricsIn(volumes), alerts);
+  });
+}
+
+test('alerts on healthy backups only after the check has stopped', async (t) => {
+  const volumes = volumesOf(t);
+  writeBackup(join(volumes.backups, 'a.db'), OLDER);
+  writeBackup(join(volumes.backups, 'b.db'), { revision: 6, ageHours: 25 });
+  assert.equal((await runJob(volumes)).code, 0);
+  const metrics = metricsIn(volumes);
+  assertAlerts(t, metrics, []);
+  assertAlerts(t, metrics, ['CheckStale'], 27);
+  assertAlerts(t, '', ['CheckAbsent'], 2);
+});
+
+test('backups that only root can read raise alerts, until the patch for k3s is applied', async (t) => {
+  const volumes = volumesOf(t);
+  const backup = join(volumes.backups, 'etcd-snapshot-server-1-1700000000');
+  writeBackup(backup, { revision: 2, ageHours: 2 });
+  chmodSync(backup, 0o600);
+  const { code, stdout } = await runJob(volumes);
+  assert.match(stdout, /^UNCHECKED .* permission denied\n1 backup: 0 good, 0 damaged, 1 unchecked\n$/);
+  assert.equal(code, 1);
+  assertAlerts(t, metricsIn(volumes), ['NoneGood', 'NotVerified', 'TooOld']);
+
+  // A strategic merge patch matches containers and volumes by name.
+  const { containers, volumes: patched } = podOf('k3s-patch.yaml');
+  assert.deepEqual([containers[0].name, patched[0].name], [CONTAINER.name, POD.volumes[0].name]);
+  assert.equal((await runJob(volumes, containers[0].securityContext)).code, 0);
+  assertAlerts(t, metricsIn(volumes), []);
+});
+
+test('the command of the systemd service writes only to its writable path', async (t) => {
+  const unit = manifest('etcdkit-verify.service').replaceAll('\\\n', '');
+  const setting = (name: string): string => new RegExp(`^${name}=(.*)`, 'm').exec(unit)![1]!;
+  const [program, ...args] = setting('ExecStart').split(/ +/);
+  assert.equal(dirname(args.at(-1)!), `--output=${setting('ReadWritePaths')}`);
+  const volumes = volumesOf(t);
+  writeBackup(join(volumes.backups, 'a.db'), { revision: 2, ageHours: 2 });
+  const mounts = [
+    { source: volumes.backups, target: args[2]!, isReadOnly: true },
+    { source: volumes.metrics, target: setting('ReadWritePaths') },
+  ];
+  const { code, stderr } = await runInImage(args, { mounts, entrypoint: [program!] });
+  assert.equal(code, 0, stderr);
+  assertAlerts(t, metricsIn(volumes), []);
+});
+
+test('docs/nightly.md shows every manifest in full', () => {
+  const page = readFileSync(join(projectRoot(), 'docs', 'nightly.md'), 'utf8');
+  const shown = Array.from(page.matchAll(/^```(?:yaml|ini)\n(.*?)^```$/gms), ([, text]) => text!);
+  assert.deepEqual(shown.sort(), readdirSync(MANIFESTS).map(manifest).sort());
+});
