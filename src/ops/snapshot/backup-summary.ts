@@ -101,7 +101,7 @@ interface SummaryOptions {
 /** Summarizes the backups of one cluster. The outcome is never `good` without a good backup. */
 export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
   const { nowMs, maxAgeMs, skipped = [] } = options;
-  // Of two files with the same time, the later name counts as newer.
+  // If two files have the same time, the later name counts as newer.
   const byTime = checked.toReversed().sort((a, b) => (b.modifiedMs ?? 0) - (a.modifiedMs ?? 0));
   const postdated = byTime.filter(({ modifiedMs = 0 }) => modifiedMs > nowMs + CLOCK_SKEW_MS);
   const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
