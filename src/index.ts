@@ -8,6 +8,7 @@ export { verifySnapshot, type VerifySnapshotOptions } from './ops/snapshot/verif
 export { hashKV, type HashKVOptions, type HashKVReport } from './ops/inspect/hashkv.ts';
 export { compareMembers, type CompareReport } from './ops/inspect/compare.ts';
 export { type DuOptions, measureSpace, type SpaceReport } from './ops/inspect/du.ts';
+export { type HtmlReport, type HtmlReportOptions, writeHtmlReport } from './ops/report/report.ts';
 export { readState, type State, type StateOptions } from './ops/inspect/state.ts';
 export { type EventOptions, type KeyEvent, listEvents } from './ops/inspect/kv/events.ts';
 export { type DiffOptions, type DiffReport, diffStates } from './ops/inspect/diff/diff.ts';

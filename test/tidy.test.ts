@@ -32,6 +32,7 @@ const OWNERS: Record<string, string> = {
   pino: 'cli/',
   yaml: 'format/yaml.ts',
   diff: 'ops/inspect/value-diff/',
+  'd3-hierarchy': 'ops/report/treemap.ts',
   'prom-client': 'server/monitor/metrics.ts',
   jose: 'server/auth/',
   '@noble/ciphers/salsa.js': 'format/kube/encryption.ts',

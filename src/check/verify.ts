@@ -46,6 +46,8 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
    * has finished and the input is known to be unchanged.
    */
   onFinding?: ((finding: Finding & { layer: Layer }) => void) | undefined;
+  /** Called when only the SHA-256 is pending. A worker computes it, so the caller can use this thread meanwhile. */
+  onIdle?: (() => void) | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
 }
@@ -231,6 +233,7 @@ class Pass {
     const sink = this.#sink('file');
     if (!sink || !trailer) return;
     this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'checked' });
+    this.#options.onIdle?.();
     if (compareBytes(await digest, trailer) === 0) return;
     sink({
       code: 'backup.digest',

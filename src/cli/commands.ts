@@ -30,6 +30,7 @@ const LOADERS: Readonly<Record<string, () => Promise<Command>>> = {
   diff: async () => (await import('./commands/diff.ts')).diff,
   'kv history': async () => (await import('./commands/kv/history.ts')).history,
   du: async () => (await import('./commands/du.ts')).du,
+  report: async () => (await import('./commands/report.ts')).report,
   compare: async () => (await import('./commands/compare.ts')).compare,
   'k8s ls': async () => (await import('./commands/k8s/ls.ts')).ls,
   'k8s get': async () => (await import('./commands/k8s/get.ts')).get,

@@ -222,6 +222,13 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
       targetBytes: 250 * MB,
     },
     {
+      name: 'report (theirs: our snapshot verify)',
+      ours: fresh(ours('report', 'report', backup, '-o', join(scratch, 'report.html')), withScratch),
+      theirs: reading(ours('verify', 'snapshot', 'verify', backup)),
+      target: 2,
+      targetBytes: 250 * MB,
+    },
+    {
       name: 'diff of two revisions (theirs: our status)',
       ours: reading({ ...ours('diff', 'diff', `${backup}@${heldRevision(ourStatus)}`, backup), exitCode: 1 }),
       theirs: reading(ourStatus),

@@ -40,6 +40,7 @@ const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
   ['state', 'convert PATH --to level -o OUT'],
   ['log', 'check v2store --data-dir PATH'],
   ['state', 'hashkv PATH'],
+  ['state', 'report PATH -o OUT'],
   ['log', 'recover PATH -o OUT'],
   ['state', 'edit PATH --compact -o OUT'],
   ['state', 'drill PATH OUT'],

@@ -11,7 +11,7 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Context } from '../context.ts';
 import { type Forecast, SizeForecast } from './space/forecast.ts';
 import { type GroupingOptions, groupingOf } from './space/grouping.ts';
-import { PageMeasure } from './space/pages.ts';
+import { PageMeasure, type RecordObserver } from './space/pages.ts';
 import { partsOf, type SpacePart } from './space/parts.ts';
 import {
   addSums,
@@ -45,6 +45,15 @@ export interface DuOptions {
   compactRevision?: number | undefined;
   /** Receives each finding once. */
   report: FindingSink;
+}
+
+/** Callbacks that collect further figures during the same walk. */
+export interface SpaceObserver {
+  /** Called once, before the first record. */
+  begin: (state: State) => void;
+  record: RecordObserver;
+  /** Receives each key once, after the last record. */
+  key: (entry: KeyEntry) => void;
 }
 
 export interface SpaceReport {
@@ -83,11 +92,16 @@ export async function measureSpace(path: string, options: DuOptions, context: Co
   return await input.finish(measureOpened(input, options));
 }
 
-async function measureOpened(input: OpenedInput, options: DuOptions): Promise<SpaceReport> {
+/** Like `measureSpace`, for an input that is already open. */
+export async function measureOpened(
+  input: OpenedInput,
+  options: DuOptions,
+  observer?: SpaceObserver,
+): Promise<SpaceReport> {
   const { files } = input;
   const beside = files.memberDir ? [...accountUnread(files), ...accountOthers(files)] : [];
   const report = await readOpenedState(input, { report: options.report, isWalIgnored: true }, (state) =>
-    measureState(state, options, input.context),
+    measureState(state, options, input.context, observer),
   );
   return {
     path: input.name,
@@ -99,7 +113,12 @@ async function measureOpened(input: OpenedInput, options: DuOptions): Promise<Sp
 
 type Measured = Omit<SpaceReport, 'path' | 'beside' | 'levelBytes'>;
 
-async function measureState(state: State, options: DuOptions, context: Context): Promise<Measured> {
+async function measureState(
+  state: State,
+  options: DuOptions,
+  context: Context,
+  observer: SpaceObserver | undefined,
+): Promise<Measured> {
   const { database, revision, compactRevision } = state;
   const { forecastAt, written } = revisionsOf(options, state);
   let isDamaged = false;
@@ -121,7 +140,10 @@ async function measureState(state: State, options: DuOptions, context: Context):
     KeyDirectory.read({ scan }, { disk: context.disk, pacer, report });
 
   const isNewest = forecastAt === revision;
-  const all = await count(await pages.records({ disk: context.disk, pacer }), options, pacer, (entry) => {
+  observer?.begin(state);
+  const directory = await pages.records({ disk: context.disk, pacer }, observer?.record);
+  const all = await count(directory, options, pacer, (entry) => {
+    observer?.key(entry);
     if (isNewest) forecast.keep(entry);
   });
   const bytes = await pages.finish(pacer);

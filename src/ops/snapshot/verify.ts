@@ -5,7 +5,7 @@ import { assertNotCrlf } from '../../check/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { ClusterMatch, Layer, VerifyReport } from '../../check/report.ts';
-import { verify } from '../../check/verify.ts';
+import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import type { Context } from '../context.ts';
 import {
@@ -16,7 +16,7 @@ import {
   withRecoveryPlan,
 } from '../verdict.ts';
 
-export interface VerifySnapshotOptions {
+export interface VerifySnapshotOptions extends Pick<VerifyOptions, 'onIdle'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
   walDir?: string | undefined;
@@ -75,6 +75,7 @@ async function check(
     signal,
     progress: progress?.(`verifying ${name}`),
     onFinding,
+    onIdle: options.onIdle,
   });
   return reportForEngine(report, input);
 }

@@ -11,7 +11,7 @@ export interface Grid {
 }
 
 /** Page kinds that indicate a problem. A cell is shown as one of these kinds if any of its pages has that kind. */
-const ALARMING: readonly PageKind[] = ['damaged', 'missing', 'lost', 'unreached'];
+export const ALARMING: readonly PageKind[] = ['damaged', 'missing', 'lost', 'unreached'];
 
 /** Returns a grid of at most `limit` cells. The number of pages per cell is a power of two. */
 export function gridOf(map: PageMap, limit: number): Grid {

@@ -72,7 +72,7 @@ function columnsFor(count: number): number {
 }
 
 /** Returns one SVG path for each kind of cell. */
-function pathsOf(cells: readonly Cell[], columns: number): Map<Cell, string> {
+export function pathsOf(cells: readonly Cell[], columns: number): Map<Cell, string> {
   const paths = new Map<Cell, string>();
   for (let start = 0; start < cells.length;) {
     const cell = cells[start]!;

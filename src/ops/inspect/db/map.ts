@@ -1,8 +1,7 @@
 /** `db map`: shows how the pages of a file are used, as a grid in which each cell covers one or more pages. */
-import { stageFile } from '../../../bytes/staging.ts';
 import type { FindingSink } from '../../../errors.ts';
 import type { Context } from '../../context.ts';
-import { assertAbsent } from '../../output-path.ts';
+import { assertAbsent, writeNewText } from '../../output-path.ts';
 import { drawMap } from './map-drawing.ts';
 import { readDatabase } from './reading.ts';
 import { PAGE_KINDS, type PageKind, type SurveyedRun, type PageSurvey, surveyPages } from './survey.ts';
@@ -32,23 +31,13 @@ export async function mapPages(
   const map = await readDatabase(path, { report, label: 'mapping' }, context, async (reading) =>
     mapOf(await surveyPages(reading)),
   );
-  if (output !== undefined) writeNew(context, output, drawMap(map));
+  if (output !== undefined) writeNewText(context.disk, { path: output, text: drawMap(map), mode: 0o644 });
   return map;
 }
 
-function mapOf(survey: PageSurvey): PageMap {
+export function mapOf(survey: PageSurvey): PageMap {
   const found = new Map<PageKind, number>();
   for (const { kind, count } of survey.runs()) found.set(kind, (found.get(kind) ?? 0) + count);
   const counts = new Map(PAGE_KINDS.flatMap((kind) => (found.has(kind) ? [[kind, found.get(kind)!]] : [])));
   return { pageSize: survey.pageSize, pageCount: survey.pageCount, counts, runs: () => survey.runs() };
-}
-
-function writeNew({ disk }: Context, path: string, text: string): void {
-  const staged = stageFile(disk, path, { mode: 0o644 });
-  try {
-    staged.write(Buffer.from(text), 0);
-    staged.commitNew();
-  } finally {
-    staged.discard();
-  }
 }

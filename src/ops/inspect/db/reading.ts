@@ -37,10 +37,13 @@ export async function readDatabase<T>(
   read: (reading: Reading) => Promise<T> | T,
 ): Promise<T> {
   using input = await openInput(path, {}, context);
-  return await input.finish(readOpened(input, { ...options, report: input.showing(options.report) }, read));
+  return await input.finish(
+    readOpenedDatabase(input, { ...options, report: input.showing(options.report) }, read),
+  );
 }
 
-async function readOpened<T>(
+/** Like `readDatabase`, for an input that is already open. */
+export async function readOpenedDatabase<T>(
   input: OpenedInput,
   { report, label = 'reading' }: ReadingOptions,
   read: (reading: Reading) => Promise<T> | T,

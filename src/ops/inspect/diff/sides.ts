@@ -8,7 +8,7 @@ import type { Context } from '../../context.ts';
 import { readState, type State, type StateOptions } from '../state.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
 
-export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionConfig'> {
+export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionConfig' | 'walDir'> {
   /** The side as `FILE` or `FILE@REVISION`. If a file with the whole name exists, the `@` is part of its name. */
   name: string;
   /** Receives the findings for this side. */

@@ -14,13 +14,13 @@ export interface GroupingOptions {
 type GroupOf = (entry: KeyEntry, options: GroupingOptions) => string;
 
 /** Placeholder group names. Real names never contain parentheses. */
-const CLUSTER_WIDE = '(cluster-wide)';
-const NO_OBJECT = '(no Kubernetes object)';
+export const CLUSTER_WIDE = '(cluster-wide)';
+export const NO_OBJECT = '(no Kubernetes object)';
 
 const GROUPINGS: Record<GroupingOptions['by'], GroupOf> = {
   prefix: ({ key }, { depth }) => folderOf(key, depth || Infinity),
-  kind: objectName(({ kind, resource, group }) => kind ?? (group ? `${resource}.${group}` : resource)),
-  namespace: objectName(({ namespace }) => namespace ?? CLUSTER_WIDE),
+  kind: ({ key }, { registryPrefix }) => kindGroupOf(parseRegistryKey(key, registryPrefix)),
+  namespace: ({ key }, { registryPrefix }) => namespaceGroupOf(parseRegistryKey(key, registryPrefix)),
   revisions: ({ putCount, tombstoneCount }) => magnitudeOf(putCount + tombstoneCount),
 };
 
@@ -30,11 +30,15 @@ export function groupingOf(options: GroupingOptions): (entry: KeyEntry) => strin
   return (entry) => groupOf(entry, options);
 }
 
-function objectName(nameOf: (object: RegistryKey) => string): GroupOf {
-  return ({ key }, { registryPrefix }) => {
-    const object = parseRegistryKey(key, registryPrefix);
-    return object ? nameOf(object) : NO_OBJECT;
-  };
+/** Returns the name of an object's group by kind. A resource that is not built in is named as in its key. */
+export function kindGroupOf(object: RegistryKey | undefined): string {
+  if (!object) return NO_OBJECT;
+  const { kind, resource, group } = object;
+  return kind ?? (group ? `${resource}.${group}` : resource);
+}
+
+export function namespaceGroupOf(object: RegistryKey | undefined): string {
+  return object ? (object.namespace ?? CLUSTER_WIDE) : NO_OBJECT;
 }
 
 /** Returns the first `depth` directories of a key, with the trailing slash. A leading slash does not count. */

@@ -61,6 +61,9 @@ export interface PageBytes {
 /** A callback that receives each readable leaf once. */
 export type LeafObserver = (bucket: Bucket, leaf: Page) => void;
 
+/** A callback that receives each record that has a key, with the size of its row in bytes. */
+export type RecordObserver = (record: RecordView, size: number) => void;
+
 export class PageMeasure {
   /** Number of bytes read so far. */
   bytesRead = 0;
@@ -97,7 +100,7 @@ export class PageMeasure {
   }
 
   /** Reads the records of bucket `key` and returns the directory of their keys. */
-  async records({ disk, pacer }: { disk: Disk; pacer: Pacer }): Promise<KeyDirectory> {
+  async records({ disk, pacer }: { disk: Disk; pacer: Pacer }, see?: RecordObserver): Promise<KeyDirectory> {
     const keys = new KeyCollector({ disk });
     const bucket = this.#bolt.bucket('key');
     try {
@@ -107,7 +110,7 @@ export class PageMeasure {
         this.#records += leaf.usedSize - elements;
         this.#unusedEnds += leaf.size - leaf.usedSize;
         if (leaf.isInline) this.#inRoot += leaf.size;
-        this.#collect(leaf, keys);
+        this.#collect(leaf, keys, see);
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     } catch (error) {
@@ -121,7 +124,7 @@ export class PageMeasure {
    * Decodes the records of a leaf and adds them to `keys`. The records are decoded directly from the page, because
    * creating a view for each record would take most of the run time.
    */
-  #collect(leaf: Page, keys: KeyCollector): void {
+  #collect(leaf: Page, keys: KeyCollector, see: RecordObserver | undefined): void {
     const record = this.#record;
     const row = this.#row;
     row.bytes = leaf.bytes;
@@ -136,6 +139,7 @@ export class PageMeasure {
       else if (!record.isEmpty) {
         row.size = end - keyStart;
         keys.add(record, row);
+        see?.(record, row.size);
       }
     }
   }

@@ -1,0 +1,151 @@
+/** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
+import { worstOutcome } from '../../check/outcome.ts';
+import type { VerifyReport } from '../../check/report.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
+import { openInput, type OpenedInput } from '../../input/input.ts';
+import type { Context } from '../context.ts';
+import { mapOf, type PageMap } from '../inspect/db/map.ts';
+import { readOpenedDatabase } from '../inspect/db/reading.ts';
+import { surveyPages } from '../inspect/db/survey.ts';
+import type { DiffReport, KeyDifference } from '../inspect/diff/diff.ts';
+import { measureOpened, type SpaceReport } from '../inspect/du.ts';
+import type { GroupingOptions } from '../inspect/space/grouping.ts';
+import { verifyOpened, verifySnapshot } from '../snapshot/verify.ts';
+import { unreadableReport, withRecoverCommand, withRecoveryPlan } from '../verdict.ts';
+import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
+
+const CHANGES_SHOWN = 100;
+
+export interface FigureOptions {
+  /** A second input. The report then shows the differences from the first input to this one. */
+  other?: string | undefined;
+  /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */
+  depth?: number | undefined;
+  /** Prefix of all Kubernetes keys. Defaults to `/registry`. */
+  registryPrefix?: string | undefined;
+  /** WAL directory of the first input, if it is outside the member directory. */
+  walDir?: string | undefined;
+}
+
+/** The figures of a section, or the code of the error that prevented them. */
+export type Attempt<T extends object> = T | ErrorCode;
+
+export type SpaceFigures = SpaceReport & Usage;
+
+export interface DiffFigures extends DiffReport {
+  by: 'prefix' | 'kind';
+  /** The first changes in key order. */
+  changes: Array<Pick<KeyDifference, 'key' | 'change'>>;
+}
+
+export interface Figures {
+  verified: VerifyReport;
+  space: Attempt<SpaceFigures>;
+  pages: Attempt<PageMap>;
+  other?: { verified: VerifyReport; diff: Attempt<DiffFigures> };
+}
+
+/** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
+const ignore = (): void => {};
+
+/** Reads the inputs. Throws if one of them is missing or cannot be accessed. */
+export async function gatherFigures(
+  path: string,
+  options: FigureOptions,
+  context: Context,
+): Promise<Figures> {
+  const { other, walDir, depth = 2, registryPrefix = '/registry' } = options;
+  const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
+  const figures = await inspect(path, { grouping, walDir }, context);
+  assertAccessible(figures.verified);
+  if (other === undefined) return figures;
+  const verified = await verifySnapshot(other, {}, context);
+  assertAccessible(verified);
+  const by = typeof figures.space === 'object' && figures.space.objects ? 'kind' : 'prefix';
+  const diff = await attempt(compare({ path, other, walDir, grouping: { ...grouping, by } }, context));
+  return { ...figures, other: { verified, diff } };
+}
+
+function assertAccessible(report: VerifyReport): void {
+  if (report.verdict !== 'UNREADABLE' || worstOutcome([report]) !== 'failed') return;
+  const { code, message, ...details } = report.findings.at(-1)!;
+  throw new ToolError(code, message, details);
+}
+
+interface Inspection {
+  grouping: GroupingOptions;
+  walDir: string | undefined;
+}
+
+async function inspect(path: string, options: Inspection, context: Context): Promise<Figures> {
+  try {
+    using input = await openInput(path, options, context);
+    return await inspectOpened(input, options);
+  } catch (error) {
+    const verified = withRecoverCommand(unreadableReport(path, error), options);
+    const { code } = verified.findings[0]!;
+    return { verified, space: code, pages: code };
+  }
+}
+
+async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
+  let onIdle = ignore;
+  const idle = new Promise<void>((resolve) => (onIdle = resolve));
+  const verifying = input.finish(verifyOpened(input, { onIdle }));
+  // The other walks run while a worker computes the SHA-256 of a backup.
+  await Promise.race([idle, verifying]);
+  const space = await attempt(measure(input, grouping));
+  const pages = await attempt(
+    readOpenedDatabase(input, { report: ignore, label: 'mapping' }, async (reading) =>
+      mapOf(await surveyPages(reading)),
+    ),
+  );
+  return { verified: await input.finish(withRecoveryPlan(await verifying, input, walDir)), space, pages };
+}
+
+async function measure(input: OpenedInput, grouping: GroupingOptions): Promise<SpaceFigures> {
+  const tally = new UsageTally(grouping.registryPrefix);
+  const space = await measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally);
+  return { ...space, ...tally.finish() };
+}
+
+interface Comparison extends Inspection {
+  path: string;
+  other: string;
+  grouping: GroupingOptions & Pick<DiffFigures, 'by'>;
+}
+
+async function compare(
+  { path, other, walDir, grouping }: Comparison,
+  context: Context,
+): Promise<DiffFigures> {
+  const { diffStates } = await import('../inspect/diff/diff.ts');
+  const changes: DiffFigures['changes'] = [];
+  const add = ({ key, change }: KeyDifference): boolean => {
+    if (changes.length < CHANGES_SHOWN) changes.push({ key, change });
+    return true;
+  };
+  const report = await diffStates(
+    {
+      before: { name: path, walDir, report: ignore },
+      after: { name: other, report: ignore },
+      prefix: new Uint8Array(),
+      isLeaseIgnored: false,
+      hasValues: false,
+      grouping,
+      groupsMax: ROWS_SHOWN,
+    },
+    { begin: ignore, add },
+    context,
+  );
+  return { ...report, by: grouping.by, changes };
+}
+
+async function attempt<T extends object>(work: Promise<T>): Promise<Attempt<T>> {
+  try {
+    return await work;
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    return error.code;
+  }
+}

@@ -1,0 +1,150 @@
+/** Renders a report as one HTML document. The document has no script and loads nothing. */
+import { createHash } from 'node:crypto';
+import { plural } from '../../bytes/humanize.ts';
+import { pathArgument } from '../../bytes/shell.ts';
+import { worstOutcome } from '../../check/outcome.ts';
+import type { VerifyReport } from '../../check/report.ts';
+import { CODES } from '../../errors.ts';
+import { CHANGES, type ChangeCounts, sumOf } from '../inspect/diff/group-counts.ts';
+import type { Attempt, DiffFigures, Figures } from './figures.ts';
+import {
+  collapsed,
+  type Content,
+  countData,
+  htmlTable,
+  Markup,
+  markup,
+  sizeData,
+  withCommas,
+} from './markup.ts';
+import { pagesSection } from './pages-section.ts';
+import type { Redaction } from './redaction.ts';
+import { busiestSection, spaceSection, writesSection } from './space-sections.ts';
+import { STYLESHEET } from './stylesheet.ts';
+
+const FINDINGS_SHOWN = 50;
+const FINDINGS_EXPANDED = 5;
+
+const FACTS = {
+  revision: 'revision',
+  compactRevision: 'compacted at',
+  keys: 'keys',
+  records: 'records',
+  leases: 'leases',
+  members: 'members',
+  consistentIndex: 'consistent index',
+};
+
+export function renderPage({ verified, space, pages, other }: Figures, redaction: Redaction): string {
+  const hash = createHash('sha256').update(STYLESHEET).digest('base64');
+  const policy = `default-src 'none'; style-src 'sha256-${hash}'; base-uri 'none'; form-action 'none'`;
+  const sections: Array<[id: string, title: string, content: Content]> = [
+    ['space', 'Space', ifRead(space, (read) => spaceSection(read, redaction))],
+    ['pages', 'Pages', ifRead(pages, pagesSection)],
+    ['writes', 'Writes', ifRead(space, writesSection)],
+    ['busiest', 'Busiest keys', ifRead(space, (read) => busiestSection(read, redaction))],
+  ];
+  if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
+  if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
+  const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
+    <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <title>${verified.verdict}: ${verified.path}</title><style>${new Markup(STYLESHEET)}</style></head><body>
+    <header><h1><small>etcdkit report</small> ${verified.path}</h1>
+    <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav></header>
+    <main>${verdict(verified, redaction)}${facts(verified)}
+    ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
+    </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
+    ${verified.kind.endsWith(' directory') && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
+    </footer></body></html>`;
+  return `${page.text}\n`;
+}
+
+function ifRead<T extends object>(figures: Attempt<T>, render: (figures: T) => Markup): Markup {
+  if (typeof figures === 'object') return render(figures);
+  return markup`<p class="note">Not available: ${CODES[figures]} (${figures}).</p>`;
+}
+
+function verdict(report: VerifyReport, redaction: Redaction): Markup {
+  const { verdict, damageCount, layers, starts } = report;
+  const next = redaction
+    .advice(report.next)
+    .split(/(?<=: )(etcdkit .+?)(?:; |$)/s)
+    .map((part, i) => (i % 2 === 0 ? part : markup`<code class="command">${part}</code>`));
+  const checked = layers
+    .filter(({ status }) => status !== 'skipped')
+    .map(({ layer, status, fatal, lossy }) => {
+      const state =
+        fatal + lossy > 0 ? plural(fatal + lossy, 'finding') : status === 'checked' ? 'ok' : status;
+      return `${layer}: ${state}`;
+    });
+  const versions = starts.map(
+    ({ version, obstacle }) => `etcd ${version} ${obstacle === undefined ? 'can' : 'cannot'} start`,
+  );
+  return markup`<div class="verdict ${worstOutcome([report])}">
+    <p><strong>${verdict}</strong>${damageCount > 0 && markup` <span>${plural(damageCount, 'finding')}</span>`}</p>
+    <div><p>Next: ${next}</p><p class="note">${[...checked, ...versions].join(' · ')}</p></div></div>`;
+}
+
+function facts({ kind, facts, totalBytes }: VerifyReport): Content {
+  if (totalBytes === 0) return false;
+  const fact = (label: string, value: Content): Markup =>
+    markup`<div><dt>${label}</dt><dd>${value}</dd></div>`;
+  const numbers = Object.entries(FACTS).map(([name, label]) => {
+    const value = facts[name];
+    return typeof value === 'number' && fact(label, countData(value));
+  });
+  // A damaged version field can hold other stored bytes.
+  const version = /^\d+\.\d+\.\d+/.exec(String(facts['clusterVersion']))?.[0];
+  return markup`<dl id="facts">${fact(kind, sizeData(totalBytes))}${numbers}${version && fact('cluster version', version)}</dl>`;
+}
+
+function findings({ path, findings, layers }: VerifyReport, redaction: Redaction): Markup {
+  const count = layers.reduce((sum, { fatal, lossy, notes }) => sum + fatal + lossy + notes, 0);
+  const items = findings
+    .toSorted((a, b) => Number(a.severity === 'note') - Number(b.severity === 'note'))
+    .slice(0, FINDINGS_SHOWN)
+    .map((finding) => {
+      const { message, hint, place } = redaction.finding(finding);
+      return markup`<li><b class="${finding.severity === 'note' ? 'note' : 'bad'}">${finding.severity}</b>
+        <div><code>${finding.code}</code> ${message}<p class="note">${place}</p>
+        ${hint !== '' && hint.split('\n').map((line) => markup`<p class="note">Hint: ${line}</p>`)}</div></li>`;
+    });
+  const list = (shown: Markup[]): Markup => markup`<ul class="findings">${shown}</ul>`;
+  const more = items.splice(FINDINGS_EXPANDED);
+  return markup`${list(items)}${more.length > 0 && collapsed(plural(more.length, 'more finding'), list(more))}
+    <p class="note">${count > FINDINGS_SHOWN && `${withCommas(count - FINDINGS_SHOWN)} more are not listed. `}
+    For the full messages, run <code>etcdkit snapshot verify ${pathArgument(path)}</code></p>`;
+}
+
+function differences(
+  first: VerifyReport,
+  other: NonNullable<Figures['other']>,
+  redaction: Redaction,
+): Markup {
+  const { verified, diff } = other;
+  const isSound = worstOutcome([first, verified]) === 'good';
+  return markup`<p class="note">From ${first.path} to ${verified.path}. The verdict on the second input:</p>
+    ${verdict(verified, redaction)}${verified.findings.length > 0 && findings(verified, redaction)}
+    ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
+    ${ifRead(diff, (read) => changes(read, redaction))}
+    <p class="note">To compare the values, run <code>etcdkit diff ${pathArgument(first.path)} ${pathArgument(verified.path)} --values</code></p>`;
+}
+
+function changes(diff: DiffFigures, redaction: Redaction): Markup {
+  const { by, groups, changes } = diff;
+  if (sumOf(diff) === 0) return markup`<p>The inputs have the same keys, values and leases.</p>`;
+  const row = (name: string, counts: ChangeCounts): Content[] => [
+    name,
+    ...CHANGES.map((change) => countData(counts[change])),
+  ];
+  const rows = groups.rows.map((group) => row(redaction.name(by, group.name), group));
+  if (groups.others.groupCount > 0)
+    rows.push(row(`(${withCommas(groups.others.groupCount)} more)`, groups.others));
+  rows.push(row('(in all)', diff));
+  const keys = changes.map(({ key, change }) => [redaction.name('key', key), change]);
+  const title =
+    keys.length < sumOf(diff) ? `The first ${keys.length} keys that differ` : 'The keys that differ';
+  return markup`${htmlTable('diff-groups', [by, ...CHANGES], rows)}
+    ${collapsed(title, htmlTable('diff-keys', ['key', 'change'], keys))}`;
+}

@@ -1,0 +1,38 @@
+/** `report`: writes the results of `snapshot verify`, `du`, `db map` and `diff` as one HTML file. */
+import type { VerifyReport } from '../../check/report.ts';
+import type { Context } from '../context.ts';
+import { assertAbsent, assertOutside, writeNewText } from '../output-path.ts';
+import { type FigureOptions, gatherFigures } from './figures.ts';
+import { renderPage } from './page.ts';
+import { Redaction } from './redaction.ts';
+
+export interface HtmlReportOptions extends FigureOptions {
+  /** Path of the HTML file. If it exists, `restore.target-exists` is thrown. */
+  output: string;
+  /** Whether to replace the names of keys, prefixes, namespaces and custom resources with numbers. */
+  hidesKeys?: boolean | undefined;
+}
+
+export interface HtmlReport {
+  output: string;
+  /** Size of the HTML file. */
+  sizeBytes: number;
+  /** Result of `snapshot verify` for each input. Unlike the file, these results can name keys. */
+  inputs: VerifyReport[];
+}
+
+/** Writes the report. Damage is shown in the report. Throws if an input is missing or cannot be accessed. */
+export async function writeHtmlReport(
+  path: string,
+  options: HtmlReportOptions,
+  context: Context,
+): Promise<HtmlReport> {
+  const { output, other, walDir, hidesKeys = false } = options;
+  assertAbsent(output);
+  assertOutside(output, ...[path, other, walDir].filter((input) => input !== undefined));
+  const figures = await gatherFigures(path, options, context);
+  const text = renderPage(figures, new Redaction({ hidesKeys }));
+  writeNewText(context.disk, { path: output, text, mode: 0o600 });
+  const inputs = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
+  return { output, sizeBytes: Buffer.byteLength(text), inputs };
+}
