@@ -9,6 +9,7 @@ import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Context } from '../context.ts';
+import { PageSurvey } from './db/survey.ts';
 import { type Forecast, SizeForecast } from './space/forecast.ts';
 import { type GroupingOptions, groupingOf } from './space/grouping.ts';
 import { PageMeasure, type RecordObserver } from './space/pages.ts';
@@ -54,6 +55,8 @@ export interface SpaceObserver {
   record: RecordObserver;
   /** Receives each key once, after the last record. */
   key: (entry: KeyEntry) => void;
+  /** Receives the classified pages, but only if the walk found no damage. */
+  pages: (survey: PageSurvey) => void;
 }
 
 export interface SpaceReport {
@@ -147,6 +150,10 @@ async function measureState(
     if (isNewest) forecast.keep(entry);
   });
   const bytes = await pages.finish(pacer);
+  if (!isDamaged && !pages.isIncomplete) {
+    const { contentSize } = database;
+    observer?.pages(new PageSurvey(pages.bolt, { isWhole: true, contentSize, damaged: new Set() }));
+  }
   if (!isNewest && !isDamaged) {
     const older = new AtRevision(state.rows, forecastAt);
     const keys = await read(() => older.scan('key'));

@@ -92,21 +92,20 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
   let onIdle = ignore;
   const idle = new Promise<void>((resolve) => (onIdle = resolve));
   const verifying = input.finish(verifyOpened(input, { onIdle }));
-  // The other walks run while a worker computes the SHA-256 of a backup.
+  // The walk of `du` runs while a worker computes the SHA-256 of a backup.
   await Promise.race([idle, verifying]);
-  const space = await attempt(measure(input, grouping));
-  const pages = await attempt(
-    readOpenedDatabase(input, { report: ignore, label: 'mapping' }, async (reading) =>
-      mapOf(await surveyPages(reading)),
-    ),
-  );
-  return { verified: await input.finish(withRecoveryPlan(await verifying, input, walDir)), space, pages };
-}
-
-async function measure(input: OpenedInput, grouping: GroupingOptions): Promise<SpaceFigures> {
   const tally = new UsageTally(grouping.registryPrefix);
-  const space = await measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally);
-  return { ...space, ...tally.finish() };
+  const measured = await attempt(
+    measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally),
+  );
+  const space = typeof measured === 'string' ? measured : { ...measured, ...tally.finish() };
+  const verified = await verifying;
+  // Only damaged pages need a third walk, which locates them.
+  const survey =
+    (verified.findings.every(({ layer }) => layer !== 'pages') ? tally.survey : undefined) ??
+    (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
+  const pages = typeof survey === 'string' ? survey : mapOf(survey);
+  return { verified: await input.finish(withRecoveryPlan(verified, input, walDir)), space, pages };
 }
 
 interface Comparison extends Inspection {

@@ -40,7 +40,7 @@ export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup 
         markup`A defragmentation would leave ${sizeData(forecast.defragmented.ours)}, or ${sizeData(forecast.compacted.ours)} after a compaction.`
       : markup`The LevelDB has ${sizeData(levelBytes)}. The sizes shown are those of an equivalent bbolt file.`;
   const partRows = parts.map(({ what, bytes }) => [what, sizeData(bytes)]);
-  return markup`<p class="note">The database has ${sizeData(sizeBytes)}. ${note}</p>
+  return markup`<p class="note">The database file has ${sizeData(sizeBytes)}. ${note}</p>
     ${drawParts(space)}
     ${space.rows.length > 0 && markup`<div class="views">${tabs}${views.map(([type, groups]) => view(type, groups, objects, redaction))}</div>`}
     ${collapsed('Table of the parts of the file', htmlTable('parts', ['part', 'size'], partRows))}`;
@@ -48,14 +48,13 @@ export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup 
 
 /** Draws the file as one bar of live records, history, overhead and free space. */
 function drawParts({ parts, total, sizeBytes }: SpaceFigures): Markup {
-  const free = parts
-    .filter(({ what }) => what === 'free pages' || what === 'preallocated')
-    .reduce((sum, { bytes }) => sum + bytes, 0);
+  const unused = parts.filter(({ what }) => what.startsWith('free ') || what === 'preallocated');
+  const free = unused.reduce((sum, { bytes }) => sum + bytes, 0);
   const shares: Array<[type: string, label: string, bytes: number]> = [
     ['leaf', 'live records', total.liveBytes],
     ['overflow', 'history and tombstones', total.historyBytes + total.tombstoneBytes],
     ['other', 'overhead and other', Math.max(0, sizeBytes - bytesOf(total) - free)],
-    ['free', 'free', free],
+    ['free', unused.some(({ what }) => what.includes('lost')) ? 'free or lost' : 'free', free],
   ];
   let x = 0;
   const bars = shares.map(([type, , bytes]) => {

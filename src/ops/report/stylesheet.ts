@@ -89,7 +89,7 @@ section > .views { position: relative; margin-top: 14px }
 text { fill: var(--text); font-size: 12px }
 .chart text { fill: var(--note) }
 .group rect { fill: hsl(var(--hue) var(--saturation) var(--group)) }
-.group text:first-of-type { font-weight: 600; font-size: 11.5px }
+.group text:first-of-type { font-weight: 600; font-size: 11px }
 .part rect { fill: hsl(var(--hue) var(--saturation) var(--part)) }
 .rest rect { fill: var(--line) }
 .axis { stroke: var(--mixed) }

@@ -19,7 +19,7 @@ const HEIGHT = 340;
 const LINE = 18;
 const INSET = 6;
 /** Estimated width of a character. A label that is wider than estimated is clipped. */
-const CHARACTER_WIDTH = 6.9;
+const CHARACTER_WIDTH = 7.5;
 const HUES = 8;
 
 export function drawTreemap(title: string, tiles: readonly Tile[]): Markup {
@@ -61,7 +61,7 @@ function drawTile(node: Placed, type: 'group' | 'part', lines: readonly string[]
   const { x0, x1, y0, y1, data, parent } = node;
   const room = roomIn(node);
   const texts = lines
-    .slice(0, room < 6 ? 0 : Math.floor((y1 - y0 - 2) / LINE))
+    .slice(0, room < 5 ? 0 : Math.floor((y1 - y0 - 2) / LINE))
     .map((line) => (line.length > room ? `${line.slice(0, room - 1)}…` : line))
     .map((line, i) => markup`<text x="${INSET}" y="${(i + 1) * LINE - 3}">${line}</text>`);
   const name = type === 'part' ? `${parent!.data.label}, ${data.label}` : data.label;

@@ -1,10 +1,20 @@
 /** Collects the Kubernetes groups, the busiest keys and the writes by revision while `du` walks the records. */
-import { parseRegistryKey } from '../../format/kube/registry.ts';
+import { parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
+import type { PageSurvey } from '../inspect/db/survey.ts';
 import type { SpaceObserver } from '../inspect/du.ts';
 import { kindGroupOf, namespaceGroupOf } from '../inspect/space/grouping.ts';
-import { bytesOf, LargestRows, type OtherRows, type SpaceRow, sumsOf } from '../inspect/space/rows.ts';
+import {
+  addSums,
+  bytesOf,
+  emptySums,
+  LargestRows,
+  type OtherRows,
+  type SpaceRow,
+  type SpaceSums,
+  sumsOf,
+} from '../inspect/space/rows.ts';
 import type { State } from '../inspect/state.ts';
 
 /** Number of rows in a table of groups. */
@@ -12,6 +22,7 @@ export const ROWS_SHOWN = 20;
 const KEYS_SHOWN = 10;
 const PAIRS_SHOWN = 200;
 const BINS_MAX = 60;
+const PENDING_MAX = 50_000;
 
 export interface Groups {
   rows: SpaceRow[];
@@ -43,15 +54,28 @@ export interface Usage {
   writes: WriteBin[];
 }
 
+interface PairSums {
+  kind: string;
+  namespace: string;
+  sums: SpaceSums;
+}
+
 const bySize = (limit: number): LargestRows => new LargestRows({ limit, weigh: bytesOf, isOnce: false });
 
 export class UsageTally implements SpaceObserver {
+  /** The pages of the database, if the walk found no damage. */
+  survey: PageSurvey | undefined;
   readonly #registryPrefix: string;
+  readonly #root: string;
   readonly #kinds = bySize(ROWS_SHOWN);
   readonly #namespaces = bySize(ROWS_SHOWN);
   /** Rows named `KIND/NAMESPACE`. Neither part contains a slash. */
   readonly #pairs = bySize(PAIRS_SHOWN);
-  readonly #busiest = new LargestRows({ limit: KEYS_SHOWN, weigh: (sums) => sums.recordCount, isOnce: true });
+  /** Sums that are not yet in the three tables, by the name of their row in `#pairs`. */
+  readonly #pending = new Map<string, PairSums>();
+  /** The pending sums by folder. Parsing every key would take longer than reading the file. */
+  readonly #folders = new Map<string, PairSums>();
+  readonly #busiest: SpaceRow[] = [];
   readonly #bins: WriteBin[] = [];
   #first = 0;
   #binWidth = 1;
@@ -59,6 +83,7 @@ export class UsageTally implements SpaceObserver {
 
   constructor(registryPrefix: string) {
     this.#registryPrefix = registryPrefix;
+    this.#root = registryRoot(registryPrefix);
   }
 
   readonly begin = ({ revision, compactRevision }: State): void => {
@@ -82,17 +107,46 @@ export class UsageTally implements SpaceObserver {
 
   readonly key = (entry: KeyEntry): void => {
     const sums = sumsOf(entry);
-    const object = parseRegistryKey(entry.key, this.#registryPrefix);
-    const [kind, namespace] = [kindGroupOf(object), namespaceGroupOf(object)];
-    if (object?.kind !== undefined) this.#isKubernetes = true;
-    this.#busiest.add(entry.key, sums);
-    this.#kinds.add(kind, sums);
-    this.#namespaces.add(namespace, sums);
-    this.#pairs.add(`${kind}/${namespace}`, sums);
+    addSums(this.#pairOf(entry.key).sums, sums);
+    const busiest = this.#busiest;
+    if (sums.recordCount <= (busiest[KEYS_SHOWN - 1]?.recordCount ?? 0)) return;
+    busiest.push({ name: entry.key, ...sums });
+    busiest.sort((a, b) => b.recordCount - a.recordCount).splice(KEYS_SHOWN);
+  };
+
+  readonly pages = (survey: PageSurvey): void => {
+    this.survey = survey;
   };
 
   finish(): Usage {
-    return { objects: this.#objects(), busiest: this.#busiest.finish().rows, writes: this.#bins };
+    this.#flush();
+    return { objects: this.#objects(), busiest: this.#busiest, writes: this.#bins };
+  }
+
+  #pairOf(key: string): PairSums {
+    const folder = key.startsWith(this.#root) ? key.slice(0, key.lastIndexOf('/') + 1) : '';
+    const known = this.#folders.get(folder);
+    if (known) return known;
+    if (this.#pending.size + this.#folders.size >= PENDING_MAX) this.#flush();
+    const object = parseRegistryKey(key, this.#registryPrefix);
+    if (object?.kind !== undefined) this.#isKubernetes = true;
+    const [kind, namespace] = [kindGroupOf(object), namespaceGroupOf(object)];
+    const name = `${kind}/${namespace}`;
+    const pair = this.#pending.get(name) ?? { kind, namespace, sums: emptySums() };
+    this.#pending.set(name, pair);
+    // Without a namespace, the last segment can decide the group: `services/specs` is not a service.
+    if (folder === '' || object?.namespace !== undefined) this.#folders.set(folder, pair);
+    return pair;
+  }
+
+  #flush(): void {
+    for (const [name, { kind, namespace, sums }] of this.#pending) {
+      this.#kinds.add(kind, sums);
+      this.#namespaces.add(namespace, sums);
+      this.#pairs.add(name, sums);
+    }
+    this.#pending.clear();
+    this.#folders.clear();
   }
 
   #objects(): ObjectGroups | undefined {

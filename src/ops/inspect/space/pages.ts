@@ -69,7 +69,7 @@ export class PageMeasure {
   bytesRead = 0;
   /** Whether damage made pages unreachable. If so, some pages counted as free may be in use. */
   isIncomplete = false;
-  readonly #bolt: BoltFile;
+  readonly bolt: BoltFile;
   readonly #database: Pick<Database<Source>, 'source' | 'contentSize'>;
   readonly #report: FindingSink;
   readonly #observe: LeafObserver;
@@ -88,21 +88,21 @@ export class PageMeasure {
     database: Pick<Database<Source>, 'source' | 'contentSize'>,
     { report, observe }: { report: FindingSink; observe: LeafObserver },
   ) {
-    this.#bolt = new BoltFile(database.source, { report });
+    this.bolt = new BoltFile(database.source, { report });
     this.#database = database;
     this.#report = report;
     this.#observe = observe;
-    const { claims } = this.#bolt;
+    const { claims } = this.bolt;
     this.#owners = new Uint8Array(claims.highWaterMark);
-    this.#bolt.buckets();
-    this.isIncomplete = this.#bolt.isRootLost;
+    this.bolt.buckets();
+    this.isIncomplete = this.bolt.isRootLost;
     for (const id of claims.pages(CLAIM.leaf)) this.#owners[id] = OWNER.otherBuckets;
   }
 
   /** Reads the records of bucket `key` and returns the directory of their keys. */
   async records({ disk, pacer }: { disk: Disk; pacer: Pacer }, see?: RecordObserver): Promise<KeyDirectory> {
     const keys = new KeyCollector({ disk });
-    const bucket = this.#bolt.bucket('key');
+    const bucket = this.bolt.bucket('key');
     try {
       for (const leaf of bucket ? this.#leaves(bucket, OWNER.records) : []) {
         const elements = HEADER_SIZE + ELEMENT_SIZE * leaf.count;
@@ -146,24 +146,24 @@ export class PageMeasure {
 
   /** Reads the remaining pages and returns the totals. */
   async finish(pacer: Pacer): Promise<PageBytes> {
-    const buckets = this.#bolt.buckets().filter(({ label }) => label !== 'key');
+    const buckets = this.bolt.buckets().filter(({ label }) => label !== 'key');
     // The loop appends any nested bucket to `buckets`, so that it is visited too. etcd never creates nested buckets.
     for (const bucket of buckets) {
       for (const leaf of this.#leaves(bucket, OWNER.otherBuckets)) {
         for (let i = 0; i < leaf.count; i++) {
-          const inner = leaf.elementFlags(i) === ELEMENT_BUCKET ? this.#bolt.describe(leaf, i) : undefined;
+          const inner = leaf.elementFlags(i) === ELEMENT_BUCKET ? this.bolt.describe(leaf, i) : undefined;
           if (inner) buckets.push(inner);
         }
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     }
-    checkFreelist(this.#bolt);
-    this.#bolt.pages.release();
+    checkFreelist(this.bolt);
+    this.bolt.pages.release();
     return this.#account();
   }
 
   *#leaves(bucket: Bucket, owner: Owner): Generator<Page, void> {
-    const leaves = this.#bolt.leaves(bucket);
+    const leaves = this.bolt.leaves(bucket);
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
       if (!leaf.isInline && !this.#own(leaf, owner)) continue;
       this.#observe(bucket, leaf);
@@ -188,7 +188,7 @@ export class PageMeasure {
   }
 
   #account(): PageBytes {
-    const { claims, live } = this.#bolt;
+    const { claims, live } = this.bolt;
     const { source, contentSize } = this.#database;
     const byOwner = new Float64Array(Object.keys(OWNER).length);
     let owner: Owner = OWNER.none;
@@ -200,7 +200,7 @@ export class PageMeasure {
       else if (claim !== CLAIM.overflow) owner = OWNER_BY_CLAIM[claim];
       byOwner[owner]! += Math.max(0, Math.min(live.pageSize, contentSize - id * live.pageSize));
     }
-    const inFile = Math.min(this.#bolt.sizeBytes, contentSize);
+    const inFile = Math.min(this.bolt.sizeBytes, contentSize);
     const used = byOwner.reduce((sum, bytes) => sum + bytes, 0) - byOwner[OWNER.none]!;
     return {
       records: this.#records,
