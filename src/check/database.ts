@@ -43,7 +43,17 @@ interface LeafHandler {
   lost?(): void;
 }
 
+/** Callbacks that gather further figures from the walk of `verify`, so that the file is read only once. */
+export interface WalkFollower {
+  /** Called before the first leaf. It is called again if the file changed and the walk is repeated. */
+  begin(bolt: BoltFile): void;
+  leaf(bucket: Bucket, leaf: Page): void;
+  /** Called after the last leaf. `isIntact` is false if there was a finding about the pages. */
+  end(isIntact: boolean): void;
+}
+
 export interface DatabaseWalkOptions {
+  follower?: WalkFollower | undefined;
   /** Leaves out bucket `key` and the freelist. */
   skipsRecords?: boolean;
   /** Receives every bucket and leaf, so that a written file needs no second pass for its hash. */
@@ -66,7 +76,7 @@ export async function walkDatabase(
   bolt: BoltFile,
   sinks: DatabaseSinks,
   pacer: Pacer,
-  { skipsRecords = false, rowHash }: DatabaseWalkOptions = {},
+  { skipsRecords = false, rowHash, follower }: DatabaseWalkOptions = {},
 ): Promise<DatabaseWalk> {
   const marks = marksOf(bolt, sinks);
   const history = sinks.content ? new HistoryCheck(bolt, marks) : undefined;
@@ -74,6 +84,7 @@ export async function walkDatabase(
   const incomplete: DatabaseWalk['incomplete'] = new Set();
   const walk: DatabaseWalk = { bolt, history, marks, rows: new Map(), leases, recordCount: 0, incomplete };
 
+  follower?.begin(bolt);
   let pagesDone = 0;
   for (const bucket of bolt.buckets()) {
     if (bucket.sequence !== 0n) reportSequence(bolt, bucket, sinks);
@@ -89,6 +100,7 @@ export async function walkDatabase(
       if (!leaf.isSparse) handler.leaf(leaf);
       if (bucket.label !== 'key' && !leaf.isSparse) reportNested(bolt, leaf, bucket);
       rowHash?.leaf(leaf);
+      follower?.leaf(bucket, leaf);
       walk.recordCount += leaf.count;
       pagesDone += leaf.overflow + 1;
       if (pacer.isDue()) await pacer.yieldIfDue(pagesDone * bolt.live.pageSize, bolt.sizeBytes);

@@ -27,7 +27,7 @@ import { type Input, recognise, type RecogniseOptions } from './kind.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type LevelCheck, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 
-export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash'> {
+export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
@@ -46,8 +46,6 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
    * has finished and the input is known to be unchanged.
    */
   onFinding?: ((finding: Finding & { layer: Layer }) => void) | undefined;
-  /** Called when only the SHA-256 is pending. A worker computes it, so the caller can use this thread meanwhile. */
-  onIdle?: (() => void) | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
 }
@@ -198,14 +196,19 @@ class Pass {
     const isWalked = (['pages', 'content', 'schema', 'log'] as const).some((layer) =>
       this.#layers.has(layer),
     );
-    const { level, rowHash } = this.#options;
+    const { level, rowHash, follower } = this.#options;
     if (!isWalked) {
       const bytes = level?.sizeBytes ?? database.contentSize;
       this.#bytes.push({ what: level ? 'LevelDB' : 'pages', bytes, status: 'skipped' });
       return undefined;
     }
     checkMetas(bolt.source, bolt.metas, sinks.pages);
-    const walk = await walkDatabase(bolt, sinks, pacer, { rowHash });
+    const walk = await walkDatabase(bolt, sinks, pacer, { rowHash, follower });
+    follower?.end(
+      this.#findings
+        .layers()
+        .every((one) => one.layer !== 'pages' || one.fatal + one.lossy + one.notes === 0),
+    );
     const lines = level ? await this.#checkLevel(level, pacer) : accountDatabase(walk, database.contentSize);
     this.#bytes.push(...lines);
     for (const layer of walk.incomplete) this.#findings.noteIncomplete(layer);
@@ -233,7 +236,6 @@ class Pass {
     const sink = this.#sink('file');
     if (!sink || !trailer) return;
     this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'checked' });
-    this.#options.onIdle?.();
     if (compareBytes(await digest, trailer) === 0) return;
     sink({
       code: 'backup.digest',

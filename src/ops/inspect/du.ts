@@ -2,6 +2,7 @@
 import { Pacer } from '../../bytes/pacer.ts';
 import type { Finding, FindingSink } from '../../errors.ts';
 import { accountOthers, accountUnread } from '../../check/unread-files.ts';
+import type { BoltFile } from '../../format/bolt/file.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
@@ -10,6 +11,7 @@ import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Context } from '../context.ts';
 import { PageSurvey } from './db/survey.ts';
+import { followWalk, type LeadingWalk } from './space/follow.ts';
 import { type Forecast, SizeForecast } from './space/forecast.ts';
 import { type GroupingOptions, groupingOf } from './space/grouping.ts';
 import { PageMeasure, type RecordObserver } from './space/pages.ts';
@@ -50,12 +52,14 @@ export interface DuOptions {
 
 /** Callbacks that collect further figures during the same walk. */
 export interface SpaceObserver {
-  /** Called once, before the first record. */
+  /** Runs a walk that `du` follows instead of reading the file itself, as long as the pages are intact. */
+  lead: LeadingWalk;
+  /** Called before the first record, and again if `du` starts over with its own walk. */
   begin: (state: State) => void;
   record: RecordObserver;
   /** Receives each key once, after the last record. */
   key: (entry: KeyEntry) => void;
-  /** Receives the classified pages, but only if the walk found no damage. */
+  /** Receives the classified pages, if the leading walk found them intact. */
   pages: (survey: PageSurvey) => void;
 }
 
@@ -124,16 +128,19 @@ async function measureState(
 ): Promise<Measured> {
   const { database, revision, compactRevision } = state;
   const { forecastAt, written } = revisionsOf(options, state);
+  let forecast!: SizeForecast;
   let isDamaged = false;
   const report = (finding: Finding): void => {
     isDamaged = true;
     state.report(finding);
   };
-  const forecast = new SizeForecast({
-    pageSize: database.bolt.live.pageSize,
-    compactRevision: forecastAt,
-  });
-  const pages = new PageMeasure(database, { report, observe: forecast.observe });
+  const start = (bolt?: BoltFile): PageMeasure => {
+    forecast = new SizeForecast({ pageSize: database.bolt.live.pageSize, compactRevision: forecastAt });
+    observer?.begin(state);
+    return new PageMeasure(database, { report, observe: forecast.observe, onRecord: observer?.record }, bolt);
+  };
+  const followed = observer && (await followWalk(observer.lead, start, context.disk));
+  const pages = followed?.pages ?? start();
   const showProgress = context.progress?.('measuring');
   const pacer = new Pacer({
     signal: context.signal,
@@ -143,16 +150,15 @@ async function measureState(
     KeyDirectory.read({ scan }, { disk: context.disk, pacer, report });
 
   const isNewest = forecastAt === revision;
-  observer?.begin(state);
-  const directory = await pages.records({ disk: context.disk, pacer }, observer?.record);
+  const directory = followed?.directory ?? (await pages.records({ disk: context.disk, pacer }));
   const all = await count(directory, options, pacer, (entry) => {
     observer?.key(entry);
     if (isNewest) forecast.keep(entry);
   });
-  const bytes = await pages.finish(pacer);
-  if (!isDamaged && !pages.isIncomplete) {
+  const bytes = followed ? pages.account() : await pages.finish(pacer);
+  if (followed) {
     const { contentSize } = database;
-    observer?.pages(new PageSurvey(pages.bolt, { isWhole: true, contentSize, damaged: new Set() }));
+    observer.pages(new PageSurvey(pages.bolt, { isWhole: true, contentSize, damaged: new Set() }));
   }
   if (!isNewest && !isDamaged) {
     const older = new AtRevision(state.rows, forecastAt);

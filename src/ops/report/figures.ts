@@ -1,4 +1,5 @@
 /** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
+import type { WalkFollower } from '../../check/database.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
@@ -89,20 +90,21 @@ async function inspect(path: string, options: Inspection, context: Context): Pro
 }
 
 async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
-  let onIdle = ignore;
-  const idle = new Promise<void>((resolve) => (onIdle = resolve));
-  const verifying = input.finish(verifyOpened(input, { onIdle }));
-  // The walk of `du` runs while a worker computes the SHA-256 of a backup.
-  await Promise.race([idle, verifying]);
-  const tally = new UsageTally(grouping.registryPrefix);
+  let verifying: Promise<VerifyReport> | undefined;
+  const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
+    (verifying ??= input.finish(verifyOpened(input, { follower })));
+  // For a running member, `du` reads a copy, which can be older than the file that `verify` reads.
+  const tally = new UsageTally(grouping.registryPrefix, async (follower) =>
+    input.isLocked() ? undefined : await verify(follower),
+  );
   const measured = await attempt(
     measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally),
   );
   const space = typeof measured === 'string' ? measured : { ...measured, ...tally.finish() };
-  const verified = await verifying;
-  // Only damaged pages need a third walk, which locates them.
+  const verified = await verify();
+  // Damaged pages need another walk, which locates them.
   const survey =
-    (verified.findings.every(({ layer }) => layer !== 'pages') ? tally.survey : undefined) ??
+    tally.survey ??
     (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
   const pages = typeof survey === 'string' ? survey : mapOf(survey);
   return { verified: await input.finish(withRecoveryPlan(verified, input, walDir)), space, pages };

@@ -4,6 +4,7 @@ import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import type { PageSurvey } from '../inspect/db/survey.ts';
 import type { SpaceObserver } from '../inspect/du.ts';
+import type { LeadingWalk } from '../inspect/space/follow.ts';
 import { kindGroupOf, namespaceGroupOf } from '../inspect/space/grouping.ts';
 import {
   addSums,
@@ -63,7 +64,8 @@ interface PairSums {
 const bySize = (limit: number): LargestRows => new LargestRows({ limit, weigh: bytesOf, isOnce: false });
 
 export class UsageTally implements SpaceObserver {
-  /** The pages of the database, if the walk found no damage. */
+  readonly lead: LeadingWalk;
+  /** The pages of the database, if the leading walk found them intact. */
   survey: PageSurvey | undefined;
   readonly #registryPrefix: string;
   readonly #root: string;
@@ -81,12 +83,14 @@ export class UsageTally implements SpaceObserver {
   #binWidth = 1;
   #isKubernetes = false;
 
-  constructor(registryPrefix: string) {
+  constructor(registryPrefix: string, lead: LeadingWalk) {
+    this.lead = lead;
     this.#registryPrefix = registryPrefix;
     this.#root = registryRoot(registryPrefix);
   }
 
   readonly begin = ({ revision, compactRevision }: State): void => {
+    this.#bins.length = 0;
     // The first write to an empty store has revision 2.
     this.#first = Math.max(compactRevision, 1) + 1;
     this.#binWidth = Math.max(1, Math.ceil((revision - this.#first + 1) / BINS_MAX));

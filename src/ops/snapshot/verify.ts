@@ -16,7 +16,7 @@ import {
   withRecoveryPlan,
 } from '../verdict.ts';
 
-export interface VerifySnapshotOptions extends Pick<VerifyOptions, 'onIdle'> {
+export interface VerifySnapshotOptions extends Pick<VerifyOptions, 'follower'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
   walDir?: string | undefined;
@@ -75,7 +75,7 @@ async function check(
     signal,
     progress: progress?.(`verifying ${name}`),
     onFinding,
-    onIdle: options.onIdle,
+    follower: options.follower,
   });
   return reportForEngine(report, input);
 }

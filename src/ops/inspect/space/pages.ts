@@ -64,6 +64,12 @@ export type LeafObserver = (bucket: Bucket, leaf: Page) => void;
 /** A callback that receives each record that has a key, with the size of its row in bytes. */
 export type RecordObserver = (record: RecordView, size: number) => void;
 
+export interface PageMeasureOptions {
+  report: FindingSink;
+  observe: LeafObserver;
+  onRecord?: RecordObserver | undefined;
+}
+
 export class PageMeasure {
   /** Number of bytes read so far. */
   bytesRead = 0;
@@ -73,6 +79,7 @@ export class PageMeasure {
   readonly #database: Pick<Database<Source>, 'source' | 'contentSize'>;
   readonly #report: FindingSink;
   readonly #observe: LeafObserver;
+  readonly #onRecord: RecordObserver | undefined;
   readonly #record = new RecordView();
   /** Row object that is reused for every record. Its offset and digest stay unset, because values are not read. */
   readonly #row: Row = { bytes: new Uint8Array(), size: 0, at: -1, digest: 0 };
@@ -83,12 +90,14 @@ export class PageMeasure {
   /** Size of bucket `key` if it is stored inline in a page of the root bucket. */
   #inRoot = 0;
 
-  /** Throws if neither meta page is valid. */
+  /** Throws if neither meta page is valid. Pass `bolt` if another walk reads it and calls {@link take}. */
   constructor(
     database: Pick<Database<Source>, 'source' | 'contentSize'>,
-    { report, observe }: { report: FindingSink; observe: LeafObserver },
+    { report, observe, onRecord }: PageMeasureOptions,
+    bolt = new BoltFile(database.source, { report }),
   ) {
-    this.bolt = new BoltFile(database.source, { report });
+    this.bolt = bolt;
+    this.#onRecord = onRecord;
     this.#database = database;
     this.#report = report;
     this.#observe = observe;
@@ -100,17 +109,12 @@ export class PageMeasure {
   }
 
   /** Reads the records of bucket `key` and returns the directory of their keys. */
-  async records({ disk, pacer }: { disk: Disk; pacer: Pacer }, see?: RecordObserver): Promise<KeyDirectory> {
+  async records({ disk, pacer }: { disk: Disk; pacer: Pacer }): Promise<KeyDirectory> {
     const keys = new KeyCollector({ disk });
     const bucket = this.bolt.bucket('key');
     try {
       for (const leaf of bucket ? this.#leaves(bucket, OWNER.records) : []) {
-        const elements = HEADER_SIZE + ELEMENT_SIZE * leaf.count;
-        this.#elements += elements;
-        this.#records += leaf.usedSize - elements;
-        this.#unusedEnds += leaf.size - leaf.usedSize;
-        if (leaf.isInline) this.#inRoot += leaf.size;
-        this.#collect(leaf, keys, see);
+        this.#addRecords(leaf, keys);
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     } catch (error) {
@@ -120,11 +124,26 @@ export class PageMeasure {
     return keys.finish();
   }
 
+  /** Accounts for a leaf that another walk has read, and adds its records to `keys`. */
+  take(bucket: Bucket, leaf: Page, keys: KeyCollector): void {
+    const owner = bucket.label === 'key' ? OWNER.records : OWNER.otherBuckets;
+    if (this.#accept(bucket, leaf, owner) && owner === OWNER.records) this.#addRecords(leaf, keys);
+  }
+
+  #addRecords(leaf: Page, keys: KeyCollector): void {
+    const elements = HEADER_SIZE + ELEMENT_SIZE * leaf.count;
+    this.#elements += elements;
+    this.#records += leaf.usedSize - elements;
+    this.#unusedEnds += leaf.size - leaf.usedSize;
+    if (leaf.isInline) this.#inRoot += leaf.size;
+    this.#collect(leaf, keys);
+  }
+
   /**
    * Decodes the records of a leaf and adds them to `keys`. The records are decoded directly from the page, because
    * creating a view for each record would take most of the run time.
    */
-  #collect(leaf: Page, keys: KeyCollector, see: RecordObserver | undefined): void {
+  #collect(leaf: Page, keys: KeyCollector): void {
     const record = this.#record;
     const row = this.#row;
     row.bytes = leaf.bytes;
@@ -139,7 +158,7 @@ export class PageMeasure {
       else if (!record.isEmpty) {
         row.size = end - keyStart;
         keys.add(record, row);
-        see?.(record, row.size);
+        this.#onRecord?.(record, row.size);
       }
     }
   }
@@ -159,17 +178,21 @@ export class PageMeasure {
     }
     checkFreelist(this.bolt);
     this.bolt.pages.release();
-    return this.#account();
+    return this.account();
   }
 
   *#leaves(bucket: Bucket, owner: Owner): Generator<Page, void> {
     const leaves = this.bolt.leaves(bucket);
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
-      if (!leaf.isInline && !this.#own(leaf, owner)) continue;
-      this.#observe(bucket, leaf);
-      yield leaf;
+      if (this.#accept(bucket, leaf, owner)) yield leaf;
     }
     if (leaves.lostPageCount > 0) this.isIncomplete = true;
+  }
+
+  #accept(bucket: Bucket, leaf: Page, owner: Owner): boolean {
+    if (!leaf.isInline && !this.#own(leaf, owner)) return false;
+    this.#observe(bucket, leaf);
+    return true;
   }
 
   /**
@@ -187,7 +210,8 @@ export class PageMeasure {
     return true;
   }
 
-  #account(): PageBytes {
+  /** Returns the totals, once all pages have been read. */
+  account(): PageBytes {
     const { claims, live } = this.bolt;
     const { source, contentSize } = this.#database;
     const byOwner = new Float64Array(Object.keys(OWNER).length);
