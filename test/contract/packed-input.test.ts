@@ -101,6 +101,7 @@ const MORE: readonly { on: Target; args: readonly string[] }[] = [
   'snapshot verify PATH',
   'snapshot verify PATH --json',
   'hashkv PATH',
+  'report PATH -o OUT -w json',
   'defrag PATH --dry-run -w json',
   'snapshot restore PATH --data-dir OUT',
 ].map((line) => ({ on: 'state', args: line.split(' ') }));

@@ -24,6 +24,10 @@ import { directoryBases } from './directories.ts';
 import { editOf } from './edits.ts';
 import { aimedLogEdit } from './log-edits.ts';
 
+const CASES: readonly InspectCase[] = [
+  ...INSPECT_CASES,
+  { on: 'state', args: ['report', 'PATH', '-o', 'OUT'] },
+];
 const SEED = seedOfRun();
 /** Rounds per command. */
 const ROUNDS = 40;
@@ -107,7 +111,7 @@ describe('inspection commands on damaged input', () => {
   let damageCount = 0;
   process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
 
-  for (const [index, item] of INSPECT_CASES.entries()) {
+  for (const [index, item] of CASES.entries()) {
     test(item.args.map((word) => word || "''").join(' '), async () => {
       const failures: string[] = [];
       const codes = new Map<number, number>();
@@ -137,6 +141,6 @@ describe('inspection commands on damaged input', () => {
   }
 
   test('report much of the damage', () => {
-    assert.ok(damageCount > (INSPECT_CASES.length * ROUNDS) / 4, `${damageCount} times`);
+    assert.ok(damageCount > (CASES.length * ROUNDS) / 4, `${damageCount} times`);
   });
 });

@@ -61,7 +61,10 @@ function drawTile(node: Placed, type: 'group' | 'part', lines: readonly string[]
   const { x0, x1, y0, y1, data, parent } = node;
   const room = roomIn(node);
   const texts = lines
-    .slice(0, room < 5 ? 0 : Math.floor((y1 - y0 - 2) / LINE))
+    .slice(
+      0,
+      room < Math.min(data.label.length, type === 'part' ? 9 : 5) ? 0 : Math.floor((y1 - y0 - 2) / LINE),
+    )
     .map((line) => (line.length > room ? `${line.slice(0, room - 1)}…` : line))
     .map((line, i) => markup`<text x="${INSET}" y="${(i + 1) * LINE - 3}">${line}</text>`);
   const name = type === 'part' ? `${parent!.data.label}, ${data.label}` : data.label;
