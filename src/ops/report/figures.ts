@@ -29,7 +29,7 @@ export interface FigureOptions {
 }
 
 /** The figures of a section, or the code of the error that prevented them. */
-export type Attempt<T extends object> = T | ErrorCode;
+export type SectionFigures<T extends object> = T | ErrorCode;
 
 export type SpaceFigures = SpaceReport & Usage;
 
@@ -41,9 +41,9 @@ export interface DiffFigures extends DiffReport {
 
 export interface Figures {
   verified: VerifyReport;
-  space: Attempt<SpaceFigures>;
-  pages: Attempt<PageMap>;
-  other?: { verified: VerifyReport; diff: Attempt<DiffFigures> };
+  space: SectionFigures<SpaceFigures>;
+  pages: SectionFigures<PageMap>;
+  other?: { verified: VerifyReport; diff: SectionFigures<DiffFigures> };
 }
 
 /** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
@@ -142,7 +142,7 @@ async function compare(
   return { ...report, by: grouping.by, changes };
 }
 
-async function attempt<T extends object>(work: Promise<T>): Promise<Attempt<T>> {
+async function attempt<T extends object>(work: Promise<T>): Promise<SectionFigures<T>> {
   try {
     return await work;
   } catch (error) {

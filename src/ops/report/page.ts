@@ -6,7 +6,7 @@ import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { CODES } from '../../errors.ts';
 import { CHANGES, type ChangeCounts, sumOf } from '../inspect/diff/group-counts.ts';
-import type { Attempt, DiffFigures, Figures } from './figures.ts';
+import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
 import {
   collapsed,
   type Content,
@@ -60,7 +60,7 @@ export function renderPage({ verified, space, pages, other }: Figures, redaction
   return `${page.text}\n`;
 }
 
-function ifRead<T extends object>(figures: Attempt<T>, render: (figures: T) => Markup): Markup {
+function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: T) => Markup): Markup {
   if (typeof figures === 'object') return render(figures);
   return markup`<p class="note">Not available: ${CODES[figures]} (${figures}).</p>`;
 }

@@ -1,5 +1,6 @@
 /** The sections of a report on space, writes and busiest keys. */
 import { humanizeBytes, plural } from '../../bytes/humanize.ts';
+import { pathArgument } from '../../bytes/shell.ts';
 import { bytesOf, type SpaceSums } from '../inspect/space/rows.ts';
 import type { SpaceFigures } from './figures.ts';
 import {
@@ -27,7 +28,7 @@ function sumCells(sums: SpaceSums): Content[] {
 }
 
 export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup {
-  const { objects, forecast, levelBytes, parts, sizeBytes } = space;
+  const { path, objects, levelBytes, parts, sizeBytes } = space;
   const views: Array<[NameType, Groups]> = [['prefix', space]];
   if (objects) views.unshift(['kind', objects.kinds], ['namespace', objects.namespaces]);
   const tabs = views.map(
@@ -36,9 +37,8 @@ export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup 
   );
   const note =
     levelBytes === undefined
-      ? forecast &&
-        markup`A defragmentation would leave ${sizeData(forecast.defragmented.ours)}, or ${sizeData(forecast.compacted.ours)} after a compaction.`
-      : markup`The LevelDB has ${sizeData(levelBytes)}. The sizes shown are those of an equivalent bbolt file.`;
+      ? markup`For the size after a defragmentation, run <code>etcdkit du ${pathArgument(path)}</code>`
+      : markup`That is the size of an equivalent bbolt file. The LevelDB has ${sizeData(levelBytes)}.`;
   const partRows = parts.map(({ what, bytes }) => [what, sizeData(bytes)]);
   return markup`<p class="note">The database file has ${sizeData(sizeBytes)}. ${note}</p>
     ${drawParts(space)}

@@ -63,8 +63,9 @@ function drawTile(node: Placed, type: 'group' | 'part', lines: readonly string[]
   const texts = lines
     .slice(
       0,
-      room < Math.min(data.label.length, type === 'part' ? 9 : 5) ? 0 : Math.floor((y1 - y0 - 2) / LINE),
+      room < Math.min(data.label.length, type === 'part' ? 9 : 6) ? 0 : Math.floor((y1 - y0 - 2) / LINE),
     )
+    .filter((line, i) => i === 0 || line.length <= room)
     .map((line) => (line.length > room ? `${line.slice(0, room - 1)}…` : line))
     .map((line, i) => markup`<text x="${INSET}" y="${(i + 1) * LINE - 3}">${line}</text>`);
   const name = type === 'part' ? `${parent!.data.label}, ${data.label}` : data.label;

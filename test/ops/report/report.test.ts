@@ -135,6 +135,14 @@ for (const [name, path] of Object.entries(INPUTS)) {
   });
 }
 
+test('sums a namespace whose keys lie among those of 30,000 others', async () => {
+  const records = Array.from({ length: 30_300 }, (_, i) =>
+    put(i + 2, `/registry/pods/${i % 101 === 0 ? 'large' : i}/${i}`),
+  );
+  const [largest] = tableOf(await htmlOf(backupOf(records)), 'space-namespace');
+  assert.deepEqual([largest![0], largest![4]], ['large', 300]);
+});
+
 test('counts each write in the bar of its revision', async () => {
   const records = Array.from({ length: 121 }, (_, i) => put(i + 2, `key-${i}`));
   const bins = tableOf(await htmlOf(backupOf([...records, deletion(123, 'key-0')])), 'write-bins');

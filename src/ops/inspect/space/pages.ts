@@ -66,7 +66,7 @@ export type RecordObserver = (record: RecordView, size: number) => void;
 
 export interface PageMeasureOptions {
   report: FindingSink;
-  observe: LeafObserver;
+  observe: LeafObserver | undefined;
   onRecord?: RecordObserver | undefined;
 }
 
@@ -78,7 +78,7 @@ export class PageMeasure {
   readonly bolt: BoltFile;
   readonly #database: Pick<Database<Source>, 'source' | 'contentSize'>;
   readonly #report: FindingSink;
-  readonly #observe: LeafObserver;
+  readonly #observe: LeafObserver | undefined;
   readonly #onRecord: RecordObserver | undefined;
   readonly #record = new RecordView();
   /** Row object that is reused for every record. Its offset and digest stay unset, because values are not read. */
@@ -191,7 +191,7 @@ export class PageMeasure {
 
   #accept(bucket: Bucket, leaf: Page, owner: Owner): boolean {
     if (!leaf.isInline && !this.#own(leaf, owner)) return false;
-    this.#observe(bucket, leaf);
+    this.#observe?.(bucket, leaf);
     return true;
   }
 
@@ -200,7 +200,9 @@ export class PageMeasure {
    */
   #own({ id, overflow, offset, size }: Page, owner: Owner): boolean {
     const end = id + overflow + 1;
-    const isShared = this.#owners.subarray(id, end).some((other) => other !== OWNER.none);
+    let isShared = false;
+    for (let at = id; at < Math.min(end, this.#owners.length); at++)
+      isShared ||= this.#owners[at] !== OWNER.none;
     if (isShared || offset + size > this.#database.contentSize) {
       this.isIncomplete = true;
       return false;
