@@ -2,6 +2,7 @@
 import { Pacer } from '../../bytes/pacer.ts';
 import type { Finding, FindingSink } from '../../errors.ts';
 import { accountOthers, accountUnread } from '../../check/unread-files.ts';
+import type { BoltFile } from '../../format/bolt/file.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
@@ -9,9 +10,11 @@ import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Context } from '../context.ts';
+import { PageSurvey } from './db/survey.ts';
+import { followWalk, type LeadingWalk } from './space/follow.ts';
 import { type Forecast, SizeForecast } from './space/forecast.ts';
 import { type GroupingOptions, groupingOf } from './space/grouping.ts';
-import { PageMeasure } from './space/pages.ts';
+import { PageMeasure, type RecordObserver } from './space/pages.ts';
 import { partsOf, type SpacePart } from './space/parts.ts';
 import {
   addSums,
@@ -45,6 +48,19 @@ export interface DuOptions {
   compactRevision?: number | undefined;
   /** Receives each finding once. */
   report: FindingSink;
+}
+
+/** Callbacks that collect further figures during the same walk. They replace the forecast, to save its time. */
+export interface SpaceObserver {
+  /** Runs a walk that `du` follows instead of reading the file itself, as long as the pages are intact. */
+  lead: LeadingWalk;
+  /** Called before the first record, and again if `du` starts over with its own walk. */
+  begin: (state: State) => void;
+  record: RecordObserver;
+  /** Receives each key once, after the last record. */
+  key: (entry: KeyEntry) => void;
+  /** Receives the classified pages, if the leading walk found them intact. */
+  pages: (survey: PageSurvey) => void;
 }
 
 export interface SpaceReport {
@@ -83,11 +99,16 @@ export async function measureSpace(path: string, options: DuOptions, context: Co
   return await input.finish(measureOpened(input, options));
 }
 
-async function measureOpened(input: OpenedInput, options: DuOptions): Promise<SpaceReport> {
+/** Like `measureSpace`, for an input that is already open. */
+export async function measureOpened(
+  input: OpenedInput,
+  options: DuOptions,
+  observer?: SpaceObserver,
+): Promise<SpaceReport> {
   const { files } = input;
   const beside = files.memberDir ? [...accountUnread(files), ...accountOthers(files)] : [];
   const report = await readOpenedState(input, { report: options.report, isWalIgnored: true }, (state) =>
-    measureState(state, options, input.context),
+    measureState(state, options, input.context, observer),
   );
   return {
     path: input.name,
@@ -99,19 +120,31 @@ async function measureOpened(input: OpenedInput, options: DuOptions): Promise<Sp
 
 type Measured = Omit<SpaceReport, 'path' | 'beside' | 'levelBytes'>;
 
-async function measureState(state: State, options: DuOptions, context: Context): Promise<Measured> {
+async function measureState(
+  state: State,
+  options: DuOptions,
+  context: Context,
+  observer: SpaceObserver | undefined,
+): Promise<Measured> {
   const { database, revision, compactRevision } = state;
   const { forecastAt, written } = revisionsOf(options, state);
+  const pageSize = database.bolt.live.pageSize;
+  const forecast = observer ? undefined : new SizeForecast({ pageSize, compactRevision: forecastAt });
   let isDamaged = false;
   const report = (finding: Finding): void => {
     isDamaged = true;
     state.report(finding);
   };
-  const forecast = new SizeForecast({
-    pageSize: database.bolt.live.pageSize,
-    compactRevision: forecastAt,
-  });
-  const pages = new PageMeasure(database, { report, observe: forecast.observe });
+  const start = (bolt?: BoltFile): PageMeasure => {
+    observer?.begin(state);
+    return new PageMeasure(
+      database,
+      { report, observe: forecast?.observe, onRecord: observer?.record },
+      bolt,
+    );
+  };
+  const followed = observer && (await followWalk(observer.lead, start, context.disk));
+  const pages = followed?.pages ?? start();
   const showProgress = context.progress?.('measuring');
   const pacer = new Pacer({
     signal: context.signal,
@@ -121,11 +154,17 @@ async function measureState(state: State, options: DuOptions, context: Context):
     KeyDirectory.read({ scan }, { disk: context.disk, pacer, report });
 
   const isNewest = forecastAt === revision;
-  const all = await count(await pages.records({ disk: context.disk, pacer }), options, pacer, (entry) => {
-    if (isNewest) forecast.keep(entry);
+  const directory = followed?.directory ?? (await pages.records({ disk: context.disk, pacer }));
+  const all = await count(directory, options, pacer, (entry) => {
+    observer?.key(entry);
+    if (isNewest) forecast?.keep(entry);
   });
-  const bytes = await pages.finish(pacer);
-  if (!isNewest && !isDamaged) {
+  const bytes = followed ? pages.account() : await pages.finish(pacer);
+  if (followed) {
+    const { contentSize } = database;
+    observer.pages(new PageSurvey(pages.bolt, { isWhole: true, contentSize, damaged: new Set() }));
+  }
+  if (forecast && !isNewest && !isDamaged) {
     const older = new AtRevision(state.rows, forecastAt);
     const keys = await read(() => older.scan('key'));
     await eachKey(keys.entries({ isSorted: false }), pacer, (entry) => forecast.keep(entry)).finally(() =>
@@ -147,7 +186,7 @@ async function measureState(state: State, options: DuOptions, context: Context):
     written,
     parts: partsOf(bytes, all.total, pages.isIncomplete),
     sizeBytes: database.source.size,
-    forecast: isDamaged ? undefined : forecast.finish(),
+    forecast: isDamaged ? undefined : forecast?.finish(),
   };
 }
 

@@ -61,15 +61,25 @@ export interface PageBytes {
 /** A callback that receives each readable leaf once. */
 export type LeafObserver = (bucket: Bucket, leaf: Page) => void;
 
+/** A callback that receives each record that has a key, with the size of its row in bytes. */
+export type RecordObserver = (record: RecordView, size: number) => void;
+
+export interface PageMeasureOptions {
+  report: FindingSink;
+  observe: LeafObserver | undefined;
+  onRecord?: RecordObserver | undefined;
+}
+
 export class PageMeasure {
   /** Number of bytes read so far. */
   bytesRead = 0;
   /** Whether damage made pages unreachable. If so, some pages counted as free may be in use. */
   isIncomplete = false;
-  readonly #bolt: BoltFile;
+  readonly bolt: BoltFile;
   readonly #database: Pick<Database<Source>, 'source' | 'contentSize'>;
   readonly #report: FindingSink;
-  readonly #observe: LeafObserver;
+  readonly #observe: LeafObserver | undefined;
+  readonly #onRecord: RecordObserver | undefined;
   readonly #record = new RecordView();
   /** Row object that is reused for every record. Its offset and digest stay unset, because values are not read. */
   readonly #row: Row = { bytes: new Uint8Array(), size: 0, at: -1, digest: 0 };
@@ -80,34 +90,31 @@ export class PageMeasure {
   /** Size of bucket `key` if it is stored inline in a page of the root bucket. */
   #inRoot = 0;
 
-  /** Throws if neither meta page is valid. */
+  /** Throws if neither meta page is valid. Pass `bolt` if another walk reads it and calls {@link take}. */
   constructor(
     database: Pick<Database<Source>, 'source' | 'contentSize'>,
-    { report, observe }: { report: FindingSink; observe: LeafObserver },
+    { report, observe, onRecord }: PageMeasureOptions,
+    bolt = new BoltFile(database.source, { report }),
   ) {
-    this.#bolt = new BoltFile(database.source, { report });
+    this.bolt = bolt;
+    this.#onRecord = onRecord;
     this.#database = database;
     this.#report = report;
     this.#observe = observe;
-    const { claims } = this.#bolt;
+    const { claims } = this.bolt;
     this.#owners = new Uint8Array(claims.highWaterMark);
-    this.#bolt.buckets();
-    this.isIncomplete = this.#bolt.isRootLost;
+    this.bolt.buckets();
+    this.isIncomplete = this.bolt.isRootLost;
     for (const id of claims.pages(CLAIM.leaf)) this.#owners[id] = OWNER.otherBuckets;
   }
 
   /** Reads the records of bucket `key` and returns the directory of their keys. */
   async records({ disk, pacer }: { disk: Disk; pacer: Pacer }): Promise<KeyDirectory> {
     const keys = new KeyCollector({ disk });
-    const bucket = this.#bolt.bucket('key');
+    const bucket = this.bolt.bucket('key');
     try {
       for (const leaf of bucket ? this.#leaves(bucket, OWNER.records) : []) {
-        const elements = HEADER_SIZE + ELEMENT_SIZE * leaf.count;
-        this.#elements += elements;
-        this.#records += leaf.usedSize - elements;
-        this.#unusedEnds += leaf.size - leaf.usedSize;
-        if (leaf.isInline) this.#inRoot += leaf.size;
-        this.#collect(leaf, keys);
+        this.#addRecords(leaf, keys);
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     } catch (error) {
@@ -115,6 +122,21 @@ export class PageMeasure {
       throw error;
     }
     return keys.finish();
+  }
+
+  /** Accounts for a leaf that another walk has read, and adds its records to `keys`. */
+  take(bucket: Bucket, leaf: Page, keys: KeyCollector): void {
+    const owner = bucket.label === 'key' ? OWNER.records : OWNER.otherBuckets;
+    if (this.#accept(bucket, leaf, owner) && owner === OWNER.records) this.#addRecords(leaf, keys);
+  }
+
+  #addRecords(leaf: Page, keys: KeyCollector): void {
+    const elements = HEADER_SIZE + ELEMENT_SIZE * leaf.count;
+    this.#elements += elements;
+    this.#records += leaf.usedSize - elements;
+    this.#unusedEnds += leaf.size - leaf.usedSize;
+    if (leaf.isInline) this.#inRoot += leaf.size;
+    this.#collect(leaf, keys);
   }
 
   /**
@@ -136,36 +158,41 @@ export class PageMeasure {
       else if (!record.isEmpty) {
         row.size = end - keyStart;
         keys.add(record, row);
+        this.#onRecord?.(record, row.size);
       }
     }
   }
 
   /** Reads the remaining pages and returns the totals. */
   async finish(pacer: Pacer): Promise<PageBytes> {
-    const buckets = this.#bolt.buckets().filter(({ label }) => label !== 'key');
+    const buckets = this.bolt.buckets().filter(({ label }) => label !== 'key');
     // The loop appends any nested bucket to `buckets`, so that it is visited too. etcd never creates nested buckets.
     for (const bucket of buckets) {
       for (const leaf of this.#leaves(bucket, OWNER.otherBuckets)) {
         for (let i = 0; i < leaf.count; i++) {
-          const inner = leaf.elementFlags(i) === ELEMENT_BUCKET ? this.#bolt.describe(leaf, i) : undefined;
+          const inner = leaf.elementFlags(i) === ELEMENT_BUCKET ? this.bolt.describe(leaf, i) : undefined;
           if (inner) buckets.push(inner);
         }
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     }
-    checkFreelist(this.#bolt);
-    this.#bolt.pages.release();
-    return this.#account();
+    checkFreelist(this.bolt);
+    this.bolt.pages.release();
+    return this.account();
   }
 
   *#leaves(bucket: Bucket, owner: Owner): Generator<Page, void> {
-    const leaves = this.#bolt.leaves(bucket);
+    const leaves = this.bolt.leaves(bucket);
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
-      if (!leaf.isInline && !this.#own(leaf, owner)) continue;
-      this.#observe(bucket, leaf);
-      yield leaf;
+      if (this.#accept(bucket, leaf, owner)) yield leaf;
     }
     if (leaves.lostPageCount > 0) this.isIncomplete = true;
+  }
+
+  #accept(bucket: Bucket, leaf: Page, owner: Owner): boolean {
+    if (!leaf.isInline && !this.#own(leaf, owner)) return false;
+    this.#observe?.(bucket, leaf);
+    return true;
   }
 
   /**
@@ -173,7 +200,9 @@ export class PageMeasure {
    */
   #own({ id, overflow, offset, size }: Page, owner: Owner): boolean {
     const end = id + overflow + 1;
-    const isShared = this.#owners.subarray(id, end).some((other) => other !== OWNER.none);
+    let isShared = false;
+    for (let at = id; at < Math.min(end, this.#owners.length); at++)
+      isShared ||= this.#owners[at] !== OWNER.none;
     if (isShared || offset + size > this.#database.contentSize) {
       this.isIncomplete = true;
       return false;
@@ -183,8 +212,9 @@ export class PageMeasure {
     return true;
   }
 
-  #account(): PageBytes {
-    const { claims, live } = this.#bolt;
+  /** Returns the totals, once all pages have been read. */
+  account(): PageBytes {
+    const { claims, live } = this.bolt;
     const { source, contentSize } = this.#database;
     const byOwner = new Float64Array(Object.keys(OWNER).length);
     let owner: Owner = OWNER.none;
@@ -196,7 +226,7 @@ export class PageMeasure {
       else if (claim !== CLAIM.overflow) owner = OWNER_BY_CLAIM[claim];
       byOwner[owner]! += Math.max(0, Math.min(live.pageSize, contentSize - id * live.pageSize));
     }
-    const inFile = Math.min(this.#bolt.sizeBytes, contentSize);
+    const inFile = Math.min(this.bolt.sizeBytes, contentSize);
     const used = byOwner.reduce((sum, bytes) => sum + bytes, 0) - byOwner[OWNER.none]!;
     return {
       records: this.#records,
