@@ -11,10 +11,12 @@ import {
   FIRST_WORDS,
   loadCommand,
   loadCommands,
+  shortForms,
   verbOf,
 } from './commands.ts';
-import { type Flag, flagText, invalidValue } from './flags.ts';
+import { type Flag, type Flags, flagText, invalidValue } from './flags.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
+import { similarNames } from './suggest.ts';
 
 export interface CommandLine {
   /** Selected command. Undefined if the words name no command, or only a noun. */
@@ -40,7 +42,8 @@ interface Parts {
   words: string[];
   flags: { name: string; value: string }[];
   pendingFlag?: string;
-  problems: UsageError[];
+  /** Syntax errors. A string is the name of an unknown flag, whose hint depends on the command. */
+  problems: (UsageError | string)[];
 }
 
 /** Reads the arguments after the program name. Syntax errors are returned in {@link CommandLine.problem}. */
@@ -90,18 +93,21 @@ function readWith(commands: readonly Command[], argv: readonly string[], program
   const command = select(found);
   const accepted = { ...GLOBAL_FLAGS, ...command?.flags };
   const foreign = parts.flags.find(({ name }) => !Object.hasOwn(accepted, name));
-  if (foreign && command) parts.problems.push(unknownFlag(flagText(foreign.name)));
+  if (foreign && command) parts.problems.push(foreign.name);
+  const [problem] = parts.problems;
 
   return {
     command,
     path: found.path,
     flags: parts.flags.map(({ name, value }) => `${flagText(name)}=${value}`),
     given: new Map(parts.flags.map(({ name, value }) => [name, value])),
-    operands: words.slice(found.path.length),
+    operands: words.slice(found.isShortForm ? 1 : found.path.length),
     wantsHelp:
       parts.words[0] === 'help' || parts.flags.some(({ name, value }) => name === 'help' && value === 'true'),
     pendingFlag: parts.pendingFlag,
-    problem: found.problem ?? parts.problems[0],
+    problem:
+      found.problem ??
+      (typeof problem === 'string' ? unknownFlag(problem, accepted, [program, ...found.path]) : problem),
   };
 }
 
@@ -144,7 +150,7 @@ function splitLong(word: string, next: () => string | undefined, parts: Parts): 
   const name = word.slice(2, equals < 0 ? undefined : equals);
   const flag = parts.known.get(name);
   if (flag === undefined) {
-    parts.problems.push(unknownFlag(`--${name}`));
+    parts.problems.push(name);
     return;
   }
   const given = equals < 0 ? undefined : word.slice(equals + 1);
@@ -201,42 +207,58 @@ function addBoolean(name: string, given: string | undefined, parts: Parts): void
   }
 }
 
-function unknownFlag(flag: string): UsageError {
-  return new UsageError('usage', `unknown flag: ${flag}`);
+function unknownFlag(word: string, accepted: Flags, parents: readonly string[]): UsageError {
+  const names = Object.keys(accepted).filter((name) => !accepted[name]!.isHidden);
+  return new UsageError('usage', `unknown flag: ${flagText(word)}`, {
+    hint: choiceHint(similarNames(word, names).map(flagText), parents),
+  });
 }
 
 interface Found {
   /** Name of the command, if the words select one. */
   name?: string;
   path: string[];
+  /** Whether one word stands for both words of the path. */
+  isShortForm?: boolean;
   problem?: UsageError;
 }
 
 function findCommand(words: readonly string[], program: string): Found {
   const [first, second] = words;
   if (first === undefined) return { path: [] };
+  if (shortForms(program).includes(first))
+    return { name: `snapshot ${first}`, path: ['snapshot', first], isShortForm: true };
   const [noun] = first === '' ? [] : expandFirstWord(first, program);
-  if (noun === undefined) return { path: [], problem: unknownCommand(first, [program], FIRST_WORDS) };
+  if (noun === undefined)
+    return { path: [], problem: unknownCommand(first, [program], similarCommands(first, program)) };
   if (COMMAND_NAMES.includes(noun)) return { name: noun, path: [noun] };
   if (second === undefined) return { path: [noun] };
 
   const names = commandsAfter(first, program);
-  const matches = names.filter((name) => verbOf(name).startsWith(second));
-  const name = matches.length === 1 ? matches[0] : matches.find((match) => verbOf(match) === second);
+  const verb = second === 'list' && program !== 'etcdutl' ? 'ls' : second;
+  const matches = names.filter((name) => verbOf(name).startsWith(verb));
+  const name = matches.length === 1 ? matches[0] : matches.find((match) => verbOf(match) === verb);
   if (name === undefined)
-    return { path: [noun], problem: unknownCommand(second, [program, noun], names.map(verbOf)) };
+    return {
+      path: [noun],
+      problem: unknownCommand(second, [program, noun], similarNames(second, names.map(verbOf))),
+    };
   return { name, path: name.split(' ') };
 }
 
-function unknownCommand(word: string, parents: readonly string[], names: readonly string[]): UsageError {
-  const near = names.filter((name) => word !== '' && name.startsWith(word));
-  const parent = parents.join(' ');
-  const choice = near.length > 0 ? `it could be ${near.join(' or ')}; ` : '';
-  return new UsageError(
-    'usage.command',
-    `unknown command ${JSON.stringify(word)} for ${JSON.stringify(parent)}`,
-    {
-      hint: `${choice}run ${parent} ${flagText('help')}`,
-    },
-  );
+/** Returns the commands that have `word` as their verb, or else the first words that resemble it. */
+function similarCommands(word: string, program: string): string[] {
+  const verb = word === 'list' ? 'ls' : word;
+  const withNoun = COMMAND_NAMES.filter((name) => verbOf(name) === verb);
+  return withNoun.length > 0 ? withNoun : similarNames(word, [...FIRST_WORDS, ...shortForms(program)]);
+}
+
+function unknownCommand(word: string, parents: readonly string[], choices: readonly string[]): UsageError {
+  const message = `unknown command ${JSON.stringify(word)} for ${JSON.stringify(parents.join(' '))}`;
+  return new UsageError('usage.command', message, { hint: choiceHint(choices, parents) });
+}
+
+function choiceHint(choices: readonly string[], parents: readonly string[]): string {
+  const choice = choices.length > 0 ? `it could be ${choices.join(' or ')}; ` : '';
+  return `${choice}run ${parents.join(' ')} ${flagText('help')}`;
 }

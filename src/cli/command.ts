@@ -27,6 +27,10 @@ export interface Operands {
   words?: readonly string[];
   /** Whether the first operand is a file and the remaining operands are keys in that file. Used by completion. */
   areKeys?: boolean;
+  /** Whether the operand is one backup. If it is a directory of backups, the error offers the newest. */
+  isOneBackup?: boolean;
+  /** Flag that the only operand stands for. The command reads the flag. */
+  flag?: string;
   /**
    * How etcdutl handles a wrong number of operands. With `own`, it prints its own message and exits with 128. With
    * `cobra`, it prints `accepts 1 arg(s)` and exits with 1. With `ignore`, it runs the command anyway.

@@ -83,6 +83,11 @@ export const NOUNS: Readonly<Record<string, string>> = {
 /** First words of all commands, in the order of the table. */
 export const FIRST_WORDS: readonly string[] = [...new Set(COMMAND_NAMES.map((name) => name.split(' ')[0]!))];
 
+/** Verbs of `snapshot` that work without the noun. etcdutl does not have these short forms. */
+export function shortForms(program: string): string[] {
+  return program === 'etcdutl' ? [] : ['restore', 'verify', 'status', 'save'];
+}
+
 /** First words that etcdutl also has. When the program runs as etcdutl, prefixes expand only to these. */
 const ETCDUTL_WORDS = ['snapshot', 'defrag', 'migrate', 'check', 'hashkv', 'version', 'completion'];
 
@@ -138,7 +143,12 @@ export async function listSubcommands(
     const commands = await loadCommands(commandsAfter(noun, program));
     return commands.map(({ name, summary }) => [verbOf(name), summary]);
   }
-  return Promise.all(
-    FIRST_WORDS.map(async (word) => [word, NOUNS[word] ?? (await loadCommand(word)).summary]),
-  );
+  const summaryOf = async (word: string, name: string): Promise<[string, string]> => [
+    word,
+    NOUNS[word] ?? (await loadCommand(name)).summary,
+  ];
+  return Promise.all([
+    ...FIRST_WORDS.map((word) => summaryOf(word, word)),
+    ...shortForms(program).map((word) => summaryOf(word, `snapshot ${word}`)),
+  ]);
 }

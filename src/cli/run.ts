@@ -1,5 +1,5 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
-import { UsageError } from '../errors.ts';
+import { ToolError, UsageError } from '../errors.ts';
 import { type CommandLine, hasDebugFlag, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { CommandCall, Command } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type Ending, endingOf, exitCodeOf } from './exit.ts';
@@ -35,13 +35,30 @@ export async function run(invocation: Invocation): Promise<number> {
     const native = await readCommandLine(argv, 'etcdkit');
     style = chooseStyle({ ...surroundings, flag: native.given.get('compat') });
     line = style.compat ? await readCommandLine(argv, style.program) : native;
-    return await runCommand(line, style, environment);
-  } catch (error) {
+    return await runCommand(withOperandAsFlag(line), style, environment);
+  } catch (thrown) {
+    const error = line && !style.compat ? await withBackupHint(thrown, line) : thrown;
     writeError(describeError(error, style, hasDebugFlag(line?.flags ?? [])));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return codeOf(endingOf(error), style, { command: line?.command, error });
   }
+}
+
+/** Rewrites an operand that stands for a flag, as in `snapshot save FILE`, as that flag. */
+function withOperandAsFlag(line: CommandLine): CommandLine {
+  const { command, operands } = line;
+  const name = command?.operands.flag;
+  if (name === undefined || operands.length !== 1 || line.problem || line.wantsHelp) return line;
+  if (line.given.has(name))
+    throw new UsageError('usage.arguments', `${command!.name} takes either an argument or ${flagText(name)}`);
+  const value = operands[0]!;
+  return {
+    ...line,
+    operands: [],
+    flags: [...line.flags, `${flagText(name)}=${value}`],
+    given: new Map([...line.given, [name, value]]),
+  };
 }
 
 async function runCommand(
@@ -54,8 +71,8 @@ async function runCommand(
   if (line.problem && !(style.compat && isUnknownVerb)) throw line.problem;
   const { command } = line;
   if (command === undefined || line.wantsHelp) {
-    const { helpText } = await import('./parse.ts');
-    writeOut(await helpText(line, style.program));
+    if (line.path.length === 0 && !style.compat) writeOut((await import('./overview.ts')).OVERVIEW);
+    else writeOut(await (await import('./parse.ts')).helpText(line, style.program));
     return exitCodeOf('good', style);
   }
 
@@ -112,6 +129,7 @@ function checkOperands(command: Command, operands: readonly string[], style: Sty
 
 function countText(min: number, max: number): string {
   if (max === 0) return 'takes no arguments';
+  if (min === 0 && max === 1) return 'takes at most one argument';
   if (min === 1 && max === 1) return 'requires exactly one argument';
   if (min === max) return `requires exactly ${min} arguments`;
   if (max === Infinity) return `requires at least ${min === 1 ? 'one argument' : `${min} arguments`}`;
@@ -125,6 +143,12 @@ function checkRequired(command: Command, line: CommandLine): void {
   throw new UsageError('usage', `${command.name} needs ${missing.map(flagText).join(' and ')}`, {
     upstream: `required flag(s) ${quoted} not set`,
   });
+}
+
+async function withBackupHint(error: unknown, line: CommandLine): Promise<unknown> {
+  if (!line.command?.operands.isOneBackup || !(error instanceof ToolError) || error.code !== 'kind.unknown')
+    return error;
+  return (await import('./backup-directory.ts')).withNewestBackup(error, line);
 }
 
 function suggestHelp(error: unknown, line: CommandLine | undefined): void {

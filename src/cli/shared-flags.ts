@@ -86,6 +86,11 @@ export const SHARED_FLAGS = {
     text: 'Write the result for this etcd version',
   },
   namespace: { kind: 'text', short: 'n', text: 'Select only objects in this namespace' },
+  'all-namespaces': {
+    kind: 'boolean',
+    short: 'A',
+    text: 'Select objects in all namespaces, even with --namespace',
+  },
   'registry-prefix': {
     kind: 'text',
     default: '/registry',

@@ -60,17 +60,22 @@ export function mistakenDirectory(path: string): ToolError | undefined {
       where: { file: path },
       hint: `${advice}: etcdkit snapshot verify ${pathArgument(instead)}`,
     });
-  const name = basename(resolve(path));
-  const parent = join(path, '..');
-  if ((name === 'wal' || name === 'snap') && isThere(join(parent, 'snap', 'db')))
-    return mistaken(`the ${name} directory of a member`, 'use the member directory', parent);
+  if (isMemberPart(path)) {
+    const what = `the ${basename(resolve(path))} directory of a member`;
+    return mistaken(what, 'use the member directory', join(path, '..'));
+  }
   const files = listNames(path).map((file) => join(path, file));
   const backup = files.findLast(isBackup);
   return backup === undefined ? undefined : mistaken('a directory of backups', 'name one file', backup);
 }
 
+/** Returns whether `path` is the `wal` or `snap` directory of a member. */
+export function isMemberPart(path: string): boolean {
+  return ['wal', 'snap'].includes(basename(resolve(path))) && isThere(join(path, '..', 'snap', 'db'));
+}
+
 /** Recognises a compressed backup by its name, and a plain one by its first page. */
-function isBackup(path: string): boolean {
+export function isBackup(path: string): boolean {
   if (!isFile(path)) return false;
   if (/\.db\.(?:gz|zip)$/.test(path)) return true;
   let source: Source | undefined;

@@ -7,12 +7,12 @@ export const serve = defineCommand({
   name: 'serve',
   summary: "Serve etcd's v3 API from a data directory or a read-only backup",
   detail:
-    "Runs a single member on a data directory that stays compatible with etcd. Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file. Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged. --snapshot serves a backup, database or data directory without writing to it.",
-  operands: { usage: '', min: 0, max: 0, upstream: 'own' },
+    "Runs a single member on a data directory that stays compatible with etcd. Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file. Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged. --snapshot serves a backup, database or data directory without writing to it; an argument means the same.",
+  operands: { usage: '[backup]', min: 0, max: 1, flag: 'snapshot', upstream: 'own' },
   flags: SERVE_FLAGS,
   examples: [
     ['serve --data-dir /var/lib/etcd', 'run one member on localhost:2379'],
-    ['serve --snapshot backup.db', 'browse a backup with etcdctl'],
+    ['serve backup.db', 'browse a backup with etcdctl'],
     ['serve --snapshot backup.db --rev 1200', 'serve an earlier revision'],
     ['serve --snapshot backup.db --scratch', 'accept writes and discard them on exit'],
   ],

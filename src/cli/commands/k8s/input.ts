@@ -10,14 +10,17 @@ type ObjectFlags = Pick<
   'rev' | 'until' | 'encryption-config' | 'registry-prefix' | 'wal-dir' | 'namespace'
 >;
 
-export function objectsOptions({ flags }: CommandCall<ObjectFlags>, report: FindingSink): ObjectsOptions {
+export function objectsOptions(
+  { flags }: { flags: CommandCall<ObjectFlags>['flags'] & { 'all-namespaces'?: boolean } },
+  report: FindingSink,
+): ObjectsOptions {
   return {
     revision: flags.rev,
     until: readUntil(flags),
     encryptionConfig: flags['encryption-config'],
     registryPrefix: flags['registry-prefix'],
     walDir: flags['wal-dir'],
-    namespace: flags.namespace,
+    namespace: flags['all-namespaces'] ? undefined : flags.namespace,
     report,
   };
 }

@@ -28,7 +28,7 @@ const FLAGS = {
   'initial-cluster-token': { kind: 'text', text: 'Set the token of the new cluster (default: etcd-cluster)' },
   'initial-advertise-peer-urls': {
     kind: 'text',
-    text: "Set this member's peer URLs (default: http://localhost:2380)",
+    text: "Set this member's peer URLs (default: from --initial-cluster, except with --compat)",
   },
   'all-members': { kind: 'text', text: 'Restore every member to <name>.etcd in this directory' },
   learner: { kind: 'list', text: 'Make this member a learner; may be repeated' },
@@ -67,7 +67,7 @@ export const restore = defineCommand({
   summary: 'Restore a backup to the data directory of a new cluster',
   detail:
     'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. --target-version migrates the schema to another etcd version.',
-  operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
+  operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
   examples: [
@@ -79,6 +79,10 @@ export const restore = defineCommand({
     [
       'snapshot restore b.db --all-members o --initial-cluster a=http://h1:2380,b=http://h2:2380',
       'restore all members in one run',
+    ],
+    [
+      'snapshot restore b.db --name a --initial-cluster a=http://h1:2380,b=http://h2:2380',
+      'restore one member to a.etcd; repeat on each host with its own name',
     ],
     ['snapshot restore backup.db --dry-run', 'check the backup and show the result without writing'],
     [
@@ -122,7 +126,7 @@ function readOptions({ flags, style }: RestoreCall): RestoreOptions {
   }
   const layout = flags.quick ? 'quick' : flags['preserve-layout'] ? 'preserved' : 'packed';
   return {
-    target: readTarget(flags),
+    target: readTarget({ flags, style }),
     initialCluster: flags['initial-cluster'],
     token: flags['initial-cluster-token'],
     learners: flags.learner,
@@ -141,14 +145,14 @@ function readOptions({ flags, style }: RestoreCall): RestoreOptions {
   };
 }
 
-function readTarget(flags: RestoreCall['flags']): RestoreTarget {
+function readTarget({ flags, style }: Pick<RestoreCall, 'flags' | 'style'>): RestoreTarget {
   const allMembers = flags['all-members'];
   if (allMembers === undefined) {
     return {
       name: flags.name,
       dataDir: flags['data-dir'],
       walDir: flags['wal-dir'],
-      peerUrls: flags['initial-advertise-peer-urls'],
+      peerUrls: flags['initial-advertise-peer-urls'] ?? (style.compat ? undefined : listedPeerUrls(flags)),
     };
   }
   for (const name of ['name', 'data-dir', 'wal-dir', 'initial-advertise-peer-urls'] as const) {
@@ -159,6 +163,15 @@ function readTarget(flags: RestoreCall['flags']): RestoreTarget {
     );
   }
   return { allMembers };
+}
+
+/** Returns the member's URLs in `--initial-cluster`, or undefined if the member is not listed. */
+function listedPeerUrls({
+  name = 'default',
+  'initial-cluster': cluster = '',
+}: RestoreCall['flags']): string | undefined {
+  const own = cluster.split(',').filter((entry) => entry.startsWith(`${name}=`));
+  return own.map((entry) => entry.slice(name.length + 1)).join(',') || undefined;
 }
 
 function readBump(flags: RestoreCall['flags']): Pick<RestoreOptions, 'bump' | 'oldDataDir'> {

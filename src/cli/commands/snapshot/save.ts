@@ -25,8 +25,8 @@ export const save = defineCommand({
   name: 'snapshot save',
   summary: 'Save a backup from a running server or a stopped member',
   detail:
-    'The backup appears only after it has been verified. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, uncommitted entries are skipped and reported. The data directory is not changed.',
-  operands: { usage: '', min: 0, max: 0, upstream: 'own' },
+    'Name the backup with --output or, as with etcdctl, as the argument. The backup appears only after it has been verified. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, uncommitted entries are skipped and reported. The data directory is not changed.',
+  operands: { usage: '[output]', min: 0, max: 1, flag: 'output', upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
   examples: [

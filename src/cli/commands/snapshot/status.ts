@@ -12,7 +12,7 @@ export const status = defineCommand({
   name: 'snapshot status',
   summary: 'Print hash, revision, key count, size and version of a backup or database',
   detail: 'Reads the file once, without locking or changing it. A SHA-256 mismatch is damage (exit code 3).',
-  operands: { usage: '<file>', min: 1, max: 1, upstream: 'own' },
+  operands: { usage: '<file>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: {},
   isHashed: true,
   examples: [

@@ -1,0 +1,32 @@
+/** The top-level help. It is a constant, so that printing it loads neither yargs nor a command. */
+
+/** At most 30 lines of 100 columns. A test checks that it names every command word, and that the examples are valid. */
+export const OVERVIEW = `etcdkit <command> [flags]
+
+Recover      restore           Restore a backup to the data directories of a new cluster
+             recover           Write a sound backup from damaged files, WALs and older backups
+             snapshot save     Save a backup from a running server or a stopped member
+             edit, defrag      Compact, delete keys, clear alarms, reset access, or free space
+             bundle            Put a member or a backup into one file with a manifest
+Check        verify, status    Verify backups and data directories, or summarize one
+             compare, hashkv   Find the correct member when members disagree
+             drill             Rehearse a recovery in a separate directory
+Look inside  kv, k8s           Read keys and Kubernetes objects at any retained revision
+             diff, du          Compare two backups, or show disk usage
+             db, wal, snap     Inspect pages, WAL entries and raft snapshots
+             member, auth, lease, alarm, meta
+Upgrade      upgrade, check    Check whether another etcd version can start, or find v2 data
+             migrate, convert  Change the etcd version or the storage engine of a stopped member
+Serve        serve             Serve etcd's v3 API from a data directory or a read-only backup
+
+Examples:
+  etcdkit verify backup.db                                    # is the backup good?
+  etcdkit restore backup.db --data-dir /var/lib/etcd          # restore a single member
+  etcdkit restore backup.db --all-members out \\
+    --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380
+  etcdkit recover /var/lib/etcd -o rescued.db                 # if there is no good backup
+  etcdkit k8s get backup.db pods -A                           # list the pods in a backup
+  etcdkit serve backup.db                                     # read a backup with etcdctl
+
+Run etcdkit <command> --help for flags and more examples. Other commands: version, completion.
+`;
