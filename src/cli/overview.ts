@@ -11,7 +11,8 @@ Recover      restore           Restore a backup to the data directories of a new
 Check        verify, status    Verify backups and data directories, or summarize one
              compare, hashkv   Find the correct member when members disagree
              drill             Rehearse a recovery in a separate directory
-Look inside  kv, k8s           Read keys and Kubernetes objects at any retained revision
+Look inside  report            Write one HTML file with the verdict, the space and the writes
+             kv, k8s           Read keys and Kubernetes objects at any retained revision
              diff, du          Compare two backups, or show disk usage
              db, wal, snap     Inspect pages, WAL entries and raft snapshots
              member, auth, lease, alarm, meta

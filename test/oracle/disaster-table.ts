@@ -1,6 +1,6 @@
 /**
- * Rewrites the table in `docs/recovery/README.md`: the keys that each tool saves from each disaster. Run it with
- * `node dist/test/oracle/disaster-table.js`.
+ * Rewrites the table in `docs/recovery/README.md`, and its rows in `README.md`: the keys that each tool saves from each
+ * disaster. Run it with `node dist/test/oracle/disaster-table.js`.
  */
 import {
   copyFileSync,
@@ -24,6 +24,8 @@ import { databaseIn, serve } from './healthy.ts';
 const START_TIMEOUT_MS = 10_000;
 const LEAF_FLAG = 2;
 const DOCUMENT = join(projectRoot(), 'docs', 'recovery', 'README.md');
+const README = join(projectRoot(), 'README.md');
+const TABLE = /^\| disaster \|.*\n(?:\|.*\n)*/m;
 
 /** One way to get a running etcd. It returns the keys of that etcd, or throws `OracleError`. */
 type Attempt = () => Promise<Set<string>>;
@@ -106,8 +108,10 @@ try {
     rows.push([...row, await bestOf([() => keysAfterRestore(site, path)], truth)]);
     rmSync(site.folder, { recursive: true });
   }
-  const table = rows.map((row) => `| ${row.join(' | ')} |\n`).join('');
-  writeFileSync(DOCUMENT, readFileSync(DOCUMENT, 'utf8').replace(/^\| disaster \|.*\n(?:\|.*\n)*/m, table));
+  const tableOf = (chosen: string[][]): string => chosen.map((row) => `| ${row.join(' | ')} |\n`).join('');
+  writeFileSync(DOCUMENT, readFileSync(DOCUMENT, 'utf8').replace(TABLE, tableOf(rows)));
+  const selection = (old: string): string => tableOf(rows.filter(([name]) => old.includes(`| ${name} |`)));
+  writeFileSync(README, readFileSync(README, 'utf8').replace(TABLE, selection));
 } finally {
   rmSync(folder, { recursive: true });
 }

@@ -1,47 +1,87 @@
-/** Runs the README's walk-through on the backup that it was written for. */
+/** Runs the commands in the README. `test/release/readme.test.ts` runs those of the installation. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
+import { argument } from '../../src/bytes/shell.ts';
+import { Channel } from '../../src/client/channel.ts';
+import { readFixture } from '../support/fixtures.ts';
 import { endGolden, runGolden } from '../support/golden.ts';
 import { projectRoot } from '../support/project.ts';
+import { README, USAGE_BLOCKS } from '../support/readme.ts';
+import { scratch } from '../support/scratch.ts';
+import { readAll, serveAt, serveInChild } from '../support/served.ts';
 
-const HEADING = '## A namespace was deleted at noon';
-const BACKUP = 'gunzip -c kubernetes/k8s-small-after-3.6.db.gz > backup.db';
-/** Marks omitted lines. */
-const GAP = '…';
+after(endGolden);
 
-interface Step {
-  command: string;
-  shown: string[];
-}
+/** Directory that outlives the server of a test. */
+const home = scratch({ after });
+const ENDPOINT = '127.0.0.1:2379';
+const CLUSTER = USAGE_BLOCKS.flat().find((line) => line.startsWith('CLUSTER='));
 
-function stepsUnder(heading: string): Step[] {
-  const text = readFileSync(join(projectRoot(), 'README.md'), 'utf8');
-  const block = text.slice(text.indexOf(heading)).split('```')[1]!;
-  return block
-    .split(/^\$ /m)
-    .slice(1)
-    .map((part) => {
-      const [command = '', ...shown] = part.trimEnd().split('\n');
-      return { command, shown };
-    });
-}
+/** Scripts that create the files which a command names. Paths of a host are relative here. */
+const INPUTS: Record<string, string> = {
+  'backup.db': 'gunzip -c kubernetes/k8s-small-after-3.6.db.gz > backup.db',
+  'monday.db': 'gunzip -c kubernetes/k8s-small-3.6.db.gz > monday.db',
+  'tuesday.db': 'gunzip -c kubernetes/k8s-small-after-3.6.db.gz > tuesday.db',
+  '/var/lib/etcd':
+    'mkdir -p var/lib/etcd\ntar xzf kubernetes/k8s-small-datadir-3.6.tar.gz -C var/lib/etcd --strip-components=1',
+  '/backups': 'mkdir backups; cp snap/snap-3.6.db backups',
+  'a.etcd': `${CLUSTER}; etcdkit restore snap/snap-3.6.db --all-members . --initial-cluster $CLUSTER`,
+  $CLUSTER: `${CLUSTER}`,
+  // The project is already built.
+  'npm start': `export npm_config_ignore_scripts=true; ln -s . fixtures; ln -s ${argument(projectRoot())}/bin .; cp ${argument(projectRoot())}/package.json .`,
+};
 
-test('finds and recovers a deleted namespace', async () => {
-  after(endGolden);
-  const steps = stepsUnder(HEADING);
-  assert.ok(steps.length >= 4);
-  for (const { command, shown } of steps) {
-    const said = (await runGolden(`${BACKUP}\n${command}`)).split('\n');
-    let at = 0;
-    for (const line of shown) {
-      if (line === GAP || line === '') continue;
-      // Timestamps are masked in the program's output.
-      const expected = line.replace(/\d{4}-\d\d-\d\dT[\d:]+Z/g, '<time>');
-      const found = said.indexOf(expected, at);
-      assert.ok(found >= at, `${command}\ndoes not say: ${line}\nbut:\n${said.join('\n')}`);
-      at = found + 1;
-    }
+async function runBlock(t: TestContext, lines: readonly string[]): Promise<void> {
+  // `npm test` is the suite that runs this test.
+  let script = lines.filter((line) => line !== 'npm test').join('\n');
+  const setup = Object.entries(INPUTS).flatMap(([name, making]) => (script.includes(name) ? [making] : []));
+  if (script.includes(ENDPOINT)) {
+    const { server, endpoint } = await serveAt(join(home, 'member'));
+    t.after(() => server.stop(1000));
+    script = script.replaceAll(ENDPOINT, new URL(endpoint).host);
   }
+  const local = script.replace(/ \/(?=var\/|backups)/g, ' ');
+  const output = await runGolden(['set -e', ...setup, local].join('\n'));
+  assert.ok(output.endsWith(`[exit ${script.startsWith('etcdkit diff') ? 1 : 0}]`), output);
+}
+
+async function runServer(t: TestContext, line: string): Promise<void> {
+  const backup = join(scratch(t), 'backup.db');
+  writeFileSync(backup, readFixture('snap/snap-3.6.db'));
+  const words = line
+    .split(' ')
+    .slice(2)
+    .map((word) => (word === 'backup.db' ? backup : word));
+  const urls = ['--listen-client-urls=http://127.0.0.1:0', `--advertise-client-urls=http://${ENDPOINT}`];
+  const { child, endpoint, ended } = await serveInChild(t, [...words, ...urls]);
+  const channel = await Channel.connect(endpoint);
+  assert.equal((await readAll(channel)).size, 12);
+  await channel.close();
+  child.kill('SIGTERM');
+  await ended;
+}
+
+for (const lines of USAGE_BLOCKS) {
+  const [first = ''] = lines;
+  test(`runs ${lines.join('; ')}`, (t) =>
+    first.startsWith('etcdkit serve') ? runServer(t, first) : runBlock(t, lines));
+}
+
+test('has at most 200 lines, and commands in blocks and in the table', () => {
+  assert.ok(README.trimEnd().split('\n').length <= 200);
+  assert.deepEqual(USAGE_BLOCKS[0], ['npm start', 'npm test']);
+  assert.ok(USAGE_BLOCKS.length > 15);
+});
+
+test('the disaster table is a selection from the full table', () => {
+  const rowsOf = (text: string): string[] => /^\| disaster \|.*(?:\n\|.*)*/m.exec(text)![0].split('\n');
+  const all = rowsOf(readFileSync(join(projectRoot(), 'docs/recovery/README.md'), 'utf8'));
+  const chosen = rowsOf(README);
+  assert.ok(chosen.length > 5);
+  assert.deepEqual(
+    chosen,
+    all.filter((row) => chosen.includes(row)),
+  );
 });

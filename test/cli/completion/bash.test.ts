@@ -23,7 +23,7 @@ COMP_WORDS=(${list}); COMP_CWORD=${words.length - 1}; _etcdkit; printf '%s\\n' "
 }
 
 test('completes commands, also after a prefix', { skip }, () => {
-  assert.deepEqual(complete(['etcdkit', '']), FIRST_WORDS);
+  assert.deepEqual(complete(['etcdkit', '']), [...FIRST_WORDS, 'restore', 'verify', 'status', 'save']);
   assert.deepEqual(complete(['etcdkit', 'sn']).sort(), ['snap', 'snapshot']);
   assert.deepEqual(complete(['etcdkit', 'snap', 'd']), ['dump']);
   assert.deepEqual(complete(['etcdkit', 'snap', 'verify', '--la']), ['--layers']);

@@ -1,0 +1,58 @@
+/** Runs the installation commands in the README, with a scratch directory in place of /usr/local. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { VERSION } from '../../src/cli/version.ts';
+import { fixture } from '../support/fixtures.ts';
+import { projectRoot } from '../support/project.ts';
+import { INSTALL_BLOCKS } from '../support/readme.ts';
+import { scratch } from '../support/scratch.ts';
+import { RELEASE_NAME, releaseFile } from './image.ts';
+
+/**
+ * Build commands and their results. `npm run test:release` has built these for this architecture. A second build would
+ * replace the files while other tests read them.
+ */
+const BUILT: Record<string, string> = {
+  'npm run build:binary': `${RELEASE_NAME}.tar.gz`,
+  'npm run build:image': `${RELEASE_NAME}.oci.tar`,
+};
+
+test('the README shows three ways to install', () => assert.equal(INSTALL_BLOCKS.length, 3));
+
+for (const lines of INSTALL_BLOCKS) {
+  test(`runs ${lines.join('; ')}`, (t) => {
+    const { scripts } = JSON.parse(readFileSync(join(projectRoot(), 'package.json'), 'utf8'));
+    const folder = scratch(t);
+    mkdirSync(join(folder, 'bin'));
+    symlinkSync(releaseFile(''), join(folder, 'release'));
+    // The project is already built, and the optional addons need not be compiled.
+    const env = {
+      ...process.env,
+      npm_config_prefix: folder,
+      npm_config_pack_destination: folder,
+      npm_config_ignore_scripts: 'true',
+    };
+    for (const line of lines) {
+      const built = BUILT[line];
+      if (built !== undefined) {
+        assert.ok(scripts[line.replace('npm run ', '')], line);
+        releaseFile(built);
+        continue;
+      }
+      const command = line.replaceAll('/usr/local', folder).replaceAll('linux-x64', `linux-${process.arch}`);
+      execFileSync('sh', ['-c', command], {
+        cwd: line === 'npm pack' ? projectRoot() : folder,
+        env,
+        stdio: 'pipe',
+      });
+    }
+    if (lines.every((line) => line in BUILT)) return;
+    const etcdkit = (...args: string[]): string =>
+      execFileSync(join(folder, 'bin/etcdkit'), args, { encoding: 'utf8' });
+    assert.ok(etcdkit('version').startsWith(`etcdkit version: ${VERSION}\n`));
+    assert.match(etcdkit('verify', fixture('snap/snap-3.6.db')), /^GOOD/m);
+  });
+}
