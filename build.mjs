@@ -75,6 +75,7 @@ const sources = digest(
     'package.json',
     'build.mjs',
     'bin/etcdkit.js',
+    'bin/code-cache.js',
     'packaging/bundle.mjs',
   ].toSorted((a, b) => (a < b ? -1 : 1)),
 );

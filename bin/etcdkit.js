@@ -10,4 +10,4 @@
   );
   process.exit(5);
 })(process.versions.node);
-require('../dist/package/etcdkit.cjs');
+require('./code-cache.js').runProgram();

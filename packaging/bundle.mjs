@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { build } from 'esbuild';
+import { writeCodeCache } from '../bin/code-cache.js';
 
 export const WORKERS = {
   'sha256-worker': 'dist/src/bytes/sha256-worker.js',
@@ -36,8 +37,9 @@ export async function writePackage(folder) {
     write: false,
     define: { 'import.meta.url': '__filename' },
   });
-  const code = workers.outputFiles.map(({ path, text }) => [posix.basename(path), `'use strict';${text}`]);
-  const define = { EMBEDDED_WORKERS: JSON.stringify(Object.fromEntries(code)) };
+  const code = workers.outputFiles.map(({ path, text }) => [posix.basename(path), text]);
+  // For an object instead of a string, esbuild would add an initialization call to every module.
+  const define = { EMBEDDED_WORKERS: JSON.stringify(JSON.stringify(Object.fromEntries(code))) };
   const versionCheck = readFileSync('bin/etcdkit.js', 'utf8').replace(/^require\(.*\n/m, '');
   const program = await build({
     ...SCRIPT,
@@ -55,6 +57,7 @@ export async function writePackage(folder) {
     define,
   });
   writeTypes(folder);
+  writeCodeCache(folder);
   const inputs = [workers, program].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   writeFileSync(join(folder, 'THIRD-PARTY.txt'), licensesOf(inputs));
 }

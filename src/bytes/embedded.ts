@@ -5,12 +5,13 @@ import { basename, join } from 'node:path';
 import { getRawAsset } from 'node:sea';
 import { Worker } from 'node:worker_threads';
 
-/** Code of each worker by file name. Only `packaging/bundle.mjs` defines it. */
-declare const EMBEDDED_WORKERS: Readonly<Record<string, string>> | undefined;
+/** JSON object with the code of each worker by file name. Only `packaging/bundle.mjs` defines it. */
+declare const EMBEDDED_WORKERS: string | undefined;
 
 /** Starts a worker that does not inherit Node's command-line options, because some, such as `-e`, break its startup. */
 export function spawnWorker(file: URL): Worker {
-  const code = typeof EMBEDDED_WORKERS === 'object' ? EMBEDDED_WORKERS[basename(file.pathname)] : undefined;
+  const workers = JSON.parse(typeof EMBEDDED_WORKERS === 'string' ? EMBEDDED_WORKERS : '{}');
+  const code = (workers as Record<string, string>)[basename(file.pathname)];
   return new Worker(code ?? file, { eval: code !== undefined, execArgv: [] });
 }
 

@@ -1,12 +1,15 @@
 /** Names of staged files and directories: hidden, next to the target, and recognisable as etcdkit's. */
-import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 
 /**
  * Returns a unique string for use in a file name. It includes random bytes, because in containers the process id is
  * usually the same in every run.
  */
-export const newMark = (): string => `etcdkit-${process.pid}-${randomBytes(4).toString('hex')}`;
+export function newMark(): string {
+  // The global `crypto` loads on first use. Importing `node:crypto` would slow down the start of every command.
+  const random = Buffer.from(crypto.getRandomValues(new Uint8Array(4)));
+  return `etcdkit-${process.pid}-${random.toString('hex')}`;
+}
 
 /** Returns a unique path in the directory of `path`. */
 export function temporaryPath(path: string): string {

@@ -103,10 +103,11 @@ test('restores a zipped backup, and serves it with authentication', async (t) =>
   const server = { version: '3.6', endpoint: `http://${address}` } as const;
   assert.equal((await hashKv(server, BACKUP_HASH.revision)).hash, BACKUP_HASH.hash);
   // Passwords are hashed and checked in a worker.
-  await ask(server, ['user', 'add', 'root:secret']);
+  await ask(server, ['user', 'add', 'alice:secret']);
+  await ask(server, ['user', 'grant-role', 'alice', 'root']);
   await ask(server, ['auth', 'enable']);
-  await ask({ ...server, user: 'root:secret' }, ['put', 'key', 'value']);
-  await assert.rejects(ask({ ...server, user: 'root:wrong' }, ['get', 'key']), /authentication failed/);
+  await ask({ ...server, user: 'alice:secret' }, ['put', 'key', 'value']);
+  await assert.rejects(ask({ ...server, user: 'alice:wrong' }, ['get', 'key']), /authentication failed/);
   child.kill('SIGTERM');
   await closed;
   assert.match(succeed(cwd, 'snapshot', 'verify', 'data'), /GOOD/);
