@@ -14,6 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { licensesOf } from './bundle.mjs';
 import { GZIP_LEVEL, OPERANDS, releaseName, run, say, TAR, writeSums } from './release.mjs';
 
@@ -25,6 +26,7 @@ const INTEGRITY = {
 };
 const CACHE = 'release/.cache';
 const PROGRAM = 'dist/package/etcdkit.cjs';
+const POSTJECT = fileURLToPath(import.meta.resolve('postject/dist/cli.js'));
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 const CRC_ADDON = 'node_modules/@node-rs/crc32-linux-x64-gnu/crc32.linux-x64-gnu.node';
 const COMPLETIONS = { bash: 'etcdkit.bash', zsh: '_etcdkit', fish: 'etcdkit.fish' };
@@ -66,7 +68,7 @@ function writeExecutable(arch, path) {
   run(join(runtimeOf(process.arch), 'bin/node'), ['--experimental-sea-config', config]);
   copyFileSync(join(runtimeOf(arch), 'bin/node'), path);
   chmodSync(path, 0o755);
-  run('node_modules/.bin/postject', [path, 'NODE_SEA_BLOB', blob, '--sentinel-fuse', FUSE]);
+  run(process.execPath, [POSTJECT, path, 'NODE_SEA_BLOB', blob, '--sentinel-fuse', FUSE]);
 }
 
 function writeArchive(arch) {
