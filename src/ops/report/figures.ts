@@ -1,4 +1,5 @@
 /** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
+import type { WalkFollower } from '../../check/database.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
@@ -28,7 +29,7 @@ export interface FigureOptions {
 }
 
 /** The figures of a section, or the code of the error that prevented them. */
-export type Attempt<T extends object> = T | ErrorCode;
+export type SectionFigures<T extends object> = T | ErrorCode;
 
 export type SpaceFigures = SpaceReport & Usage;
 
@@ -40,9 +41,9 @@ export interface DiffFigures extends DiffReport {
 
 export interface Figures {
   verified: VerifyReport;
-  space: Attempt<SpaceFigures>;
-  pages: Attempt<PageMap>;
-  other?: { verified: VerifyReport; diff: Attempt<DiffFigures> };
+  space: SectionFigures<SpaceFigures>;
+  pages: SectionFigures<PageMap>;
+  other?: { verified: VerifyReport; diff: SectionFigures<DiffFigures> };
 }
 
 /** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
@@ -89,20 +90,21 @@ async function inspect(path: string, options: Inspection, context: Context): Pro
 }
 
 async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
-  let onIdle = ignore;
-  const idle = new Promise<void>((resolve) => (onIdle = resolve));
-  const verifying = input.finish(verifyOpened(input, { onIdle }));
-  // The walk of `du` runs while a worker computes the SHA-256 of a backup.
-  await Promise.race([idle, verifying]);
-  const tally = new UsageTally(grouping.registryPrefix);
+  let verifying: Promise<VerifyReport> | undefined;
+  const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
+    (verifying ??= input.finish(verifyOpened(input, { follower })));
+  // For a running member, `du` reads a copy, which can be older than the file that `verify` reads.
+  const tally = new UsageTally(grouping.registryPrefix, async (follower) =>
+    input.isLocked() ? undefined : await verify(follower),
+  );
   const measured = await attempt(
     measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally),
   );
   const space = typeof measured === 'string' ? measured : { ...measured, ...tally.finish() };
-  const verified = await verifying;
-  // Only damaged pages need a third walk, which locates them.
+  const verified = await verify();
+  // Damaged pages need another walk, which locates them.
   const survey =
-    (verified.findings.every(({ layer }) => layer !== 'pages') ? tally.survey : undefined) ??
+    tally.survey ??
     (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
   const pages = typeof survey === 'string' ? survey : mapOf(survey);
   return { verified: await input.finish(withRecoveryPlan(verified, input, walDir)), space, pages };
@@ -140,7 +142,7 @@ async function compare(
   return { ...report, by: grouping.by, changes };
 }
 
-async function attempt<T extends object>(work: Promise<T>): Promise<Attempt<T>> {
+async function attempt<T extends object>(work: Promise<T>): Promise<SectionFigures<T>> {
   try {
     return await work;
   } catch (error) {
