@@ -34,6 +34,8 @@ for (const lines of INSTALL_BLOCKS) {
       npm_config_prefix: folder,
       npm_config_pack_destination: folder,
       npm_config_ignore_scripts: 'true',
+      npm_config_prefer_offline: 'true',
+      npm_config_audit: 'false',
     };
     for (const line of lines) {
       const built = BUILT[line];
