@@ -75,7 +75,7 @@ export function isMemberPart(path: string): boolean {
 }
 
 /** Recognises a compressed backup by its name, and a plain one by its first page. */
-function isBackup(path: string): boolean {
+export function isBackup(path: string): boolean {
   if (!isFile(path)) return false;
   if (/\.db\.(?:gz|zip)$/.test(path)) return true;
   let source: Source | undefined;
