@@ -55,8 +55,9 @@ test('disconnects a client that never reads, but not one that reads slowly', asy
   const pour = await listen(
     t,
     (_, response) => {
-      const more = (): void => {
-        if (!response.destroyed) response.write(Buffer.alloc(1 << 20), more);
+      // On Node 24, a write to a closed socket fails before `response.destroyed` is set.
+      const more = (error?: Error | null): void => {
+        if (!error) response.write(Buffer.alloc(1 << 20), more);
       };
       more();
     },

@@ -137,7 +137,8 @@ test('discards a body and closes the connection if it is too large', async (t) =
   socket.on('error', () => {});
   socket.write('POST /metrics HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n');
   const chunk = `4000\r\n${'x'.repeat(0x4000)}\r\n`;
-  const closed = once(socket, 'close');
+  // Closing with unread data resets the connection, and `once` would reject on that error.
+  const closed = new Promise((resolve) => socket.once('close', resolve));
   for (let sent = 0; sent < 8; sent++) socket.write(chunk);
   socket.resume();
   await closed;
