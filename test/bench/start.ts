@@ -9,7 +9,7 @@ import { RELEASE_NAME, releaseFile } from '../release/image.ts';
 const ROUNDS = 61;
 
 const runtime = readdirSync(releaseFile('.cache')).findLast((name) =>
-  name.startsWith(`node-linux-${process.arch}-`),
+  name.startsWith(`node-linux-${process.arch}-24.`),
 );
 const binary = releaseFile(`${RELEASE_NAME}/etcdkit`);
 const commands = [

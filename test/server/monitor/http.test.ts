@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
-import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import {
   http1Handler,
