@@ -109,12 +109,10 @@ test('drains a connection after many cancellations and lets its open calls conti
   const kept = channel.stream('/test.Streams/Echo');
   kept.send(text('before'));
   assert.equal(words(await kept.receive()), 'before');
-  for (let call = 0; call <= 25 && !channel.isClosed; call++) {
-    const stream = channel.stream('/test.Streams/Wait');
-    await until(() => under.seen.calls.length > call || channel.isClosed, 'the call arrives');
-    stream.cancel();
-    await until(() => under.server.stats.resets > call || channel.isClosed, 'the server hears of it');
-  }
+  const streams = Array.from({ length: 25 }, () => channel.stream('/test.Streams/Wait'));
+  await until(() => under.seen.calls.length >= streams.length, 'the calls arrive');
+  // The server forgets cancellations over time, so they must arrive together.
+  for (const stream of streams) stream.cancel();
   await until(() => channel.isClosed, 'the client is asked to connect anew');
   kept.send(text('after'));
   assert.equal(words(await kept.receive()), 'after');
