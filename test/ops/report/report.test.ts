@@ -193,10 +193,10 @@ test('writes a report for truncated, empty and foreign files', async () => {
   }
 });
 
-test('reports a data directory without a database, and a directory that is not of etcd', async () => {
+test('reports a data directory without a database, and a file that is not of etcd', async () => {
   const path = copyMember(folder, memberDir('3.6'), 'no-database');
   rmSync(join(path, 'member', 'snap', 'db'));
-  for (const input of [path, fixture('expected')]) {
+  for (const input of [path, fixture('README.md')]) {
     const { verdict, next } = await jsonOf<{ verdict: string; next: string }>('snapshot', 'verify', input);
     const html = unescaped(await htmlOf(input));
     assert.ok(
