@@ -21,8 +21,8 @@ const COMMON = {
 const SCRIPT = {
   ...COMMON,
   format: 'cjs',
+  // `keepNames` would add a tenth to the start. For a stack trace with all names, run `dist/src/cli/main.js`.
   minify: true,
-  keepNames: true,
   external: NATIVE,
   metafile: true,
   // A single executable with a code cache cannot run `import()`.
