@@ -121,7 +121,7 @@ async function withSmallDisk(
   try {
     await run(path);
   } finally {
-    spawnSync('umount', [path]);
+    spawnSync('umount', ['--lazy', path]);
   }
 }
 

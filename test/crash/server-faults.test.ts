@@ -94,7 +94,8 @@ describe('a full disk while clients write', () => {
         assert.equal(code, 0, served.log().slice(-2000));
         await assertHolds(dataDir, writer.acknowledged);
       } finally {
-        spawnSync('umount', [disk]);
+        // A plain unmount sometimes fails with EBUSY.
+        spawnSync('umount', ['--lazy', disk]);
       }
     });
   }
