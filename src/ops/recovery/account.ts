@@ -16,7 +16,7 @@ import { readRecord } from './found-record.ts';
 import { checkLineage } from './lineage.ts';
 import type { AffectedKey, Doubt, Loss, SourceCount } from './losses.ts';
 import type { SurvivingWal } from './merged-wal.ts';
-import { findMisplacedMeta, ignoreDamage } from './page-scan.ts';
+import { ignoreDamage } from './page-scan.ts';
 import type { Remains } from './remains.ts';
 import type { Salvaged } from './salvage.ts';
 import { writeIn } from './shared-history.ts';
@@ -36,11 +36,7 @@ type Evidence = Survivors & { remains: Remains };
 export async function accountFor(result: Result, evidence: Evidence): Promise<Account> {
   const { remains, databases, wal } = evidence;
   const { base, salvaged, point, isAtGoal } = result;
-  const inBase = [
-    ...base.losses,
-    ...(await misplacedWrites(result, evidence)),
-    ...(salvaged ? await unexplainedDamage(salvaged, evidence) : []),
-  ];
+  const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, evidence) : [])];
   const atEnd = isAtGoal ? [] : lossesAtEnd(result, evidence);
   const damage = databases.flatMap(({ name, damage, live }) =>
     damage || !live
@@ -166,34 +162,18 @@ function describeEntries(first: number, last: number): string {
   return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
 }
 
-/** Returns a loss if a lost meta page has overwritten another part of a used file, which no WAL can confirm. */
-async function misplacedWrites(
-  { base, salvaged }: Result,
-  { databases, wal, pacer }: Evidence,
-): Promise<Loss[]> {
-  const losses: Loss[] = [];
-  for (const { name, lenient: source, pageSize, isRootCertain } of wal.isFromStart ? [] : databases) {
-    if (isRootCertain || !(salvaged || name === base.path)) continue;
-    const offset = await findMisplacedMeta({ source, pageSize, pacer });
-    if (offset !== undefined)
-      losses.push({
-        kind: 'values',
-        message: `a value may be wrong: a meta page was written to offset ${offset} of ${name}`,
-      });
-  }
-  return losses;
-}
-
 /** Returns losses for damage that a check has found, but that the salvage could neither locate nor repair. */
 async function unexplainedDamage(salvaged: Salvaged, { databases, wals, pacer }: Evidence): Promise<Loss[]> {
   const { rows, records, index } = salvaged;
   const messages: string[] = [];
-  for (const { name, digest, file } of databases) {
+  for (const { name, digest, file, misplacedMeta } of databases) {
     const isUnconfirmed = records.some(
       ({ origin, holders }) => origin.source === file && (holders & (holders - 1)) === 0,
     );
     if (digest === 'wrong' && isUnconfirmed)
       messages.push(`a value may be wrong: the SHA-256 of ${name} does not match`);
+    if (misplacedMeta !== undefined && isUnconfirmed)
+      messages.push(`a value may be wrong: a meta page was written to offset ${misplacedMeta} of ${name}`);
   }
   const witness = wals.find(
     ({ wal }) => index !== undefined && wal.firstIndex <= index && index <= wal.lastIndex,

@@ -14,7 +14,7 @@ import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { RecordOrigin } from './found-record.ts';
 import type { SurvivingWal } from './merged-wal.ts';
-import { guessPageSize, ignoreDamage, scanRoots } from './page-scan.ts';
+import { findMisplacedMeta, guessPageSize, ignoreDamage, scanRoots } from './page-scan.ts';
 import { readLeaves, type TreeLeaves } from './tree-leaves.ts';
 import { readStateTree, type StateTree } from './tree.ts';
 
@@ -40,6 +40,8 @@ export class SurvivingDatabase {
   digest: 'good' | 'wrong' | 'absent' = 'absent';
   /** The first damage in the live tree. It is set by {@link check}, and by a comparison with other inputs. */
   damage: ToolError | undefined;
+  /** Offset to which a lost meta page was written, possibly into a value. It is set by {@link check}. */
+  misplacedMeta: number | undefined;
   /** The last offline edit, which the WAL does not hold. */
   edited: SchemaState['edited'];
   /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
@@ -110,6 +112,7 @@ export class SurvivingDatabase {
   /** Checks the live tree and the SHA-256, once. Returns whether the tree can be used as it is. */
   async check(pacer: Pacer): Promise<boolean> {
     if (!this.#isChecked && this.#metas) await this.#checkOnce(this.#metas, pacer);
+    if (!this.#isChecked && !this.isRootCertain) await this.#findMisplacedMeta(pacer);
     this.#isChecked = true;
     return this.damage === undefined;
   }
@@ -134,6 +137,13 @@ export class SurvivingDatabase {
     } finally {
       digest?.cancel();
     }
+  }
+
+  async #findMisplacedMeta(pacer: Pacer): Promise<void> {
+    const offset = await findMisplacedMeta({ source: this.lenient, pageSize: this.pageSize, pacer });
+    this.misplacedMeta = offset;
+    if (offset !== undefined)
+      this.damage ??= new CorruptError('bolt.meta.invalid', `a meta page was written to offset ${offset}`);
   }
 
   /** Returns the first damaged page of bucket `key`. If there is one, the records are kept for the salvage. */
