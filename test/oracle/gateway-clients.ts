@@ -125,7 +125,6 @@ const OWN = [
   'leader',
   'hash',
   'blob',
-  'remaining_bytes',
   // Real etcd sets this some time after startup.
   'storageVersion',
 ];
@@ -157,8 +156,11 @@ export function comparable({ status, headers, body }: Answer): unknown {
 
 function masked(line: string): string {
   if (!line.startsWith('{')) return line;
-  const mask = (name: string, value: unknown): unknown =>
-    OWN.includes(name) || (name === 'ID' && String(value).length > 5) ? '*' : value;
+  const mask = (name: string, value: unknown): unknown => {
+    // The field is absent if the database fits one message, and the two databases differ in size.
+    if (name === 'remaining_bytes') return undefined;
+    return OWN.includes(name) || (name === 'ID' && String(value).length > 5) ? '*' : value;
+  };
   return JSON.stringify(JSON.parse(line, mask));
 }
 
