@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { Pacer } from '../../src/bytes/pacer.ts';
 
-function spin(durationMs: number): void {
-  for (const end = performance.now() + durationMs; performance.now() < end;);
-}
+let nowMs = 0;
+mock.method(performance, 'now', () => nowMs);
 
 test('is due after a time slice, but not directly after yielding', async () => {
   const pacer = new Pacer();
   assert.equal(pacer.isDue(), false);
-  spin(30);
+  nowMs += 30;
   assert.equal(pacer.isDue(), true);
   await pacer.yieldIfDue();
   assert.equal(pacer.isDue(), false);
@@ -22,10 +21,10 @@ test('yields to the event loop and reports progress', async () => {
   setImmediate(() => {
     hasRun = true;
   });
-  spin(30);
+  nowMs += 30;
   await pacer.yieldIfDue(3, 10);
   assert.equal(hasRun, true);
-  spin(30);
+  nowMs += 30;
   await pacer.yieldIfDue();
   assert.deepEqual(seen, [
     [3, 10],
@@ -38,7 +37,7 @@ test('stops an aborted job at its next yield', async () => {
   const pacer = new Pacer({ signal: controller.signal });
   pacer.check();
   await pacer.yieldIfDue();
-  spin(30);
+  nowMs += 30;
   const rest = pacer.yieldIfDue();
   controller.abort();
   await assert.rejects(rest, { code: 'interrupted' });

@@ -172,10 +172,12 @@ test('rejects pages and overflow outside the database or the file', () => {
   );
 });
 
-test('starts read-ahead once for slow runs, and never for fast ones', () => {
+test('starts read-ahead once for slow runs, and never for fast ones', (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
   const bytes = manyPages();
   for (const [delayMs, expected] of [
-    [0, 0],
+    [0.01, 0],
     [1, 1],
   ] as const) {
     let hints = 0;
@@ -184,7 +186,7 @@ test('starts read-ahead once for slow runs, and never for fast ones', () => {
       name: 'slow',
       size: memory.size,
       readInto(offset, into) {
-        for (const until = performance.now() + delayMs; performance.now() < until;);
+        nowMs += delayMs;
         memory.readInto(offset, into);
       },
       readAhead: () => void hints++,
