@@ -3,6 +3,7 @@
  *
  *   npm run bench -- [--size MB] [--runs N] [--warm | --cold] [--file BACKUP] [--only NAME]
  *
+ * `--only` takes a part of a job's name, or `core` for the first table.
  * Real etcd creates the database, which is kept in the oracle's cache for the next run.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -12,7 +13,7 @@ import { parseArgs } from 'node:util';
 import { makeBenchDatabase } from '../oracle/bench-database.ts';
 import { cacheFolder } from '../oracle/cache.ts';
 import { startEtcd } from '../oracle/etcd.ts';
-import { unpacked } from '../support/fixtures.ts';
+import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { type Job, jobs } from './jobs.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
@@ -29,6 +30,10 @@ const { values } = parseArgs({
     warm: { type: 'boolean', default: false },
   },
 });
+
+const TABLE_HEAD = `
+| job | ours, s | theirs, s | ratio | target | our CPU, s | their CPU, s | our peak, MB | target | their peak, MB |
+|---|---|---|---|---|---|---|---|---|---|`;
 
 const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 
@@ -94,22 +99,20 @@ const caches: Cache[] = values.cold ? ['cold'] : values.warm ? ['warm'] : ['warm
 const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
 try {
   for (const cache of caches) {
-    say(`\n${backup}, ${cache} page cache, ${values.runs} runs each, ${machine}\n`);
-    say(
-      '| job | ours, s | theirs, s | ratio | target | our CPU, s | their CPU, s | our peak, MB | target | their peak, MB |',
-    );
-    say('|---|---|---|---|---|---|---|---|---|---|');
+    say(`\n${backup}, ${cache} page cache, ${values.runs} runs each, ${machine}`);
     const places = {
       root: projectRoot(),
       backup,
+      small: fixture('snap/snap-3.6.db'),
       scratch: join(scratch, 'run'),
       endpoint: server.endpoint,
       logged: unpacked('wal/multisegment-3.7.tar.gz', 'seg3.7'),
       unapplied: await unappliedDirectory(),
     };
-    for (const job of jobs(places)) {
-      if (values.only !== undefined && !job.name.includes(values.only)) continue;
-      say(rowOf(job, runJob(job, cache, Number(values.runs))));
+    for (const [table, all] of Object.entries(jobs(places))) {
+      const chosen = all.filter(({ name }) => table === values.only || name.includes(values.only ?? ''));
+      if (chosen.length > 0) say(TABLE_HEAD);
+      for (const job of chosen) say(rowOf(job, runJob(job, cache, Number(values.runs))));
     }
   }
 } finally {

@@ -22,6 +22,8 @@ export interface Places {
   root: string;
   /** A backup with its trailer. */
   backup: string;
+  /** A backup of a few pages. */
+  small: string;
   /** Directory for output, emptied between runs. */
   scratch: string;
   /** Endpoint of a running etcd 3.6 with the same data. */
@@ -41,7 +43,9 @@ const UNTIL_READY = `mkfifo "$0"; "$@" 2>"$0" & pid=$!
 grep -q 'ready to serve client requests' "$0"; found=$?
 kill -KILL "$pid"; wait; exit "$found"`;
 
-export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Places): Job[] {
+/** Returns the jobs by table. */
+export function jobs(places: Places): Record<string, Job[]> {
+  const { root, backup, small, scratch, endpoint, logged, unapplied } = places;
   const ours = (label: string, ...args: string[]): BenchCommand => ({
     label,
     file: process.execPath,
@@ -101,7 +105,7 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
     targetBytes: 250 * MB,
   });
   const target = join(scratch, 'restored');
-  const status = reading(theirs('3.6', 'etcdutl', 'snapshot', 'status', backup));
+  const digest = reading({ label: 'openssl', file: 'openssl', args: ['dgst', '-sha256', backup] });
   const defrag = ours('defrag', 'defrag', '--data-dir', dataDir);
   const ourStatus = ours('status', 'snapshot', 'status', backup);
   const restore = theirs('3.6', 'etcdutl', 'snapshot', 'restore', backup, '--data-dir', target);
@@ -143,52 +147,39 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
     targetBytes: undefined,
   });
 
-  return [
+  const emptyNode = { label: 'node -e 0', file: process.execPath, args: ['-e', '0'] };
+
+  const core: Job[] = [
     {
-      name: 'snapshot status',
-      ours: reading(ourStatus),
-      theirs: status,
-      target: 0.7,
-      targetBytes: 200 * MB,
-    },
-    {
-      name: 'snapshot verify (theirs: status)',
+      name: 'snapshot verify (theirs: openssl dgst -sha256)',
       ours: reading(ours('verify', 'snapshot', 'verify', backup)),
-      theirs: status,
-      target: 1.3,
+      theirs: digest,
+      target: 1.05,
       targetBytes: 300 * MB,
     },
     {
-      name: 'defrag',
+      name: 'snapshot status (theirs: openssl dgst -sha256)',
+      ours: reading(ourStatus),
+      theirs: digest,
+      target: 1.05,
+      targetBytes: 200 * MB,
+    },
+    {
+      name: 'defrag (theirs: etcdutl 3.6)',
       ours: fresh(defrag, withDataDir, database),
       theirs: fresh(theirs('3.6', 'etcdutl', 'defrag', '--data-dir', dataDir), withDataDir, database),
-      target: 0.5,
+      target: 0.4,
       targetBytes: 200 * MB,
     },
     {
-      name: 'defrag to a new file (theirs: bbolt compact)',
-      ours: fresh(
-        ours('defrag -o', 'defrag', database, '-o', join(scratch, 'compact.db')),
-        withDataDir,
-        database,
-      ),
-      theirs: fresh(
-        theirs('3.7', 'bbolt', 'compact', '-o', join(scratch, 'compact.db'), database),
-        withDataDir,
-        database,
-      ),
-      target: 0.2,
-      targetBytes: 200 * MB,
-    },
-    {
-      name: 'snapshot restore',
+      name: 'snapshot restore (theirs: etcdutl 3.6)',
       ours: fresh(ours('restore', 'snapshot', 'restore', backup, '--data-dir', target), withScratch),
       theirs: fresh(restore, withScratch),
-      target: 0.9,
+      target: 0.55,
       targetBytes: 250 * MB,
     },
     {
-      name: 'snapshot restore --quick --preserve-layout',
+      name: 'snapshot restore --quick --preserve-layout (theirs: etcdutl 3.6)',
       ours: fresh(
         ours(
           'restore quick',
@@ -203,16 +194,40 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
         withScratch,
       ),
       theirs: fresh(restore, withScratch),
-      target: 0.5,
+      target: 0.45,
       targetBytes: 250 * MB,
     },
     {
-      name: 'hashkv',
+      name: 'hashkv (theirs: etcdutl 3.7)',
       ours: reading(ours('hashkv', 'hashkv', backup)),
       // etcdutl rewrites its input, so each run gets a fresh copy.
       theirs: fresh(theirs('3.7', 'etcdutl', 'hashkv', copy), withCopy, copy),
-      target: 0.5,
+      target: 0.25,
       targetBytes: 300 * MB,
+    },
+    {
+      name: 'snapshot status of a small file (theirs: node -e 0)',
+      ours: ours('status', 'snapshot', 'status', small),
+      theirs: emptyNode,
+      target: 1.4,
+      targetBytes: undefined,
+    },
+  ];
+  const others: Job[] = [
+    {
+      name: 'defrag to a new file (theirs: bbolt compact)',
+      ours: fresh(
+        ours('defrag -o', 'defrag', database, '-o', join(scratch, 'compact.db')),
+        withDataDir,
+        database,
+      ),
+      theirs: fresh(
+        theirs('3.7', 'bbolt', 'compact', '-o', join(scratch, 'compact.db'), database),
+        withDataDir,
+        database,
+      ),
+      target: 0.2,
+      targetBytes: 200 * MB,
     },
     {
       name: 'du (theirs: our status)',
@@ -266,11 +281,12 @@ export function jobs({ root, backup, scratch, endpoint, logged, unapplied }: Pla
     {
       name: 'version (theirs: node -e 0)',
       ours: ours('version', 'version'),
-      theirs: { label: 'node -e 0', file: process.execPath, args: ['-e', '0'] },
+      theirs: emptyNode,
       target: 1.6,
       targetBytes: undefined,
     },
   ];
+  return { core, others };
 }
 
 /** The database is compacted at 73 % of its newest revision, so half of the later revisions count as changed. */
