@@ -14,7 +14,7 @@ export interface Source {
   readonly size: number;
   /** Fills `into` with the bytes at `offset`. Throws `io.short-read` if the source ends too early. */
   readInto(offset: number, into: Uint8Array): void;
-  /** Asks the source to prefetch its content. A reader calls it if it will read everything and reads have been slow. */
+  /** Hints that the reader will read most of the content, so that the source can prefetch it. Idempotent. */
   readAhead?(): void;
   close(): void;
 }
@@ -56,9 +56,13 @@ export class FileSource implements Source {
   readonly fd: number;
   /** Modification time in nanoseconds. Together with the inode, it detects a replaced file. */
   readonly modifiedNs: bigint;
+  /** Device, inode, size and modification time at the time of opening. */
+  readonly fingerprint: string;
   readonly #path: string;
   #isOpen = true;
   #ahead: ReadAhead | undefined;
+  /** Number of blocks that the process had read from disks when `readAhead` was first called. */
+  #blocksAtFirstHint: number | undefined;
 
   /** `name` is used in messages. */
   constructor(path: string, name = path) {
@@ -80,6 +84,7 @@ export class FileSource implements Source {
     }
     this.size = Number(stat.size);
     this.modifiedNs = stat.mtimeNs;
+    this.fingerprint = `${stat.dev} ${stat.ino} ${stat.size} ${stat.mtimeNs}`;
   }
 
   readInto(offset: number, into: Uint8Array): void {
@@ -102,8 +107,12 @@ export class FileSource implements Source {
     }
   }
 
+  /** Starts prefetching once reads go to the disk. For a file in the page cache, prefetching would only cost time. */
   readAhead(): void {
-    this.#ahead ??= new ReadAhead(this.#path, this.size);
+    if (this.#ahead) return;
+    const blocks = process.resourceUsage().fsRead;
+    this.#blocksAtFirstHint ??= blocks;
+    if (blocks > this.#blocksAtFirstHint) this.#ahead = new ReadAhead(this.#path, this.size);
   }
 
   close(): void {

@@ -39,18 +39,17 @@ test('ignores a missing or truncated file', async (t) => {
   await new ReadAhead(path, 100 * MB).done;
 });
 
-test('stops when the source is closed', { skip }, async (t) => {
+test('starts when reads reach the disk, and stops when the source is closed', async (t) => {
   const path = join(scratch(t), 'file');
-  writeFileSync(path, Buffer.alloc(64 * MB));
-  const source = openFile(path);
-  source.readAhead();
-  source.readAhead();
-  source.close();
-  // The descriptor may open after the source was closed. It is then closed immediately.
-  let closedChecks = 0;
-  for (let i = 0; i < 500 && closedChecks < 20; i++) {
-    closedChecks = isOpen(path) ? 0 : closedChecks + 1;
-    await new Promise((resolve) => setTimeout(resolve, 10));
+  writeFileSync(path, Buffer.alloc(MB));
+  let fsRead = 100;
+  t.mock.method(process, 'resourceUsage', () => ({ fsRead }));
+  const stop = t.mock.method(ReadAhead.prototype, 'stop');
+  for (const blocksPerHint of [0, 8]) {
+    const source = openFile(path);
+    for (let hint = 0; hint < 3; hint++, fsRead += blocksPerHint) source.readAhead();
+    source.close();
+    assert.equal(stop.mock.callCount(), blocksPerHint === 0 ? 0 : 1);
   }
-  assert.equal(closedChecks, 20);
+  await (stop.mock.calls[0]!.this as ReadAhead).done;
 });

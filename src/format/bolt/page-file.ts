@@ -11,13 +11,8 @@ import { Page } from './page.ts';
 /** Size of a run in bytes. It fits the CPU cache of one core, yet is large enough to amortize the system call. */
 const RUN_SIZE = 128 * 1024;
 
-/** Number of runs that are timed to detect that the file is not in the operating system's page cache. */
-const TIMED_RUNS = 64;
-/**
- * Read speed (0.7 GB/s) below which the file is assumed not to be in the page cache. Small reads from the page cache
- * are several times faster than this, and reads from a disk are slower.
- */
-const CACHED_BYTES_PER_MS = 700_000;
+/** Number of runs between two hints to the source that the reader is going through the whole file. */
+const RUNS_PER_HINT = 64;
 
 interface Buffer {
   bytes: Uint8Array;
@@ -49,9 +44,7 @@ export class PageFile {
   /** Range of pages in `#run`. */
   #runFirst = 0;
   #runCount = 0;
-  #timedRuns = 0;
-  #timedMs = 0;
-  #timedBytes = 0;
+  #loadedRuns = 0;
   #long = bufferOf(0);
 
   constructor(source: Source, pageSize: number, highWaterMark: number) {
@@ -80,13 +73,12 @@ export class PageFile {
   loadRun(first: number, last: number): void {
     const end = Math.min(last + 1, first + this.runLimit, this.highWaterMark, this.#pagesInFile());
     if (!(first >= FIRST_DATA_PAGE && end > first)) return;
-    const began = performance.now();
     try {
       this.#read(first, end - first);
     } catch {
       this.#runCount = 0;
     }
-    if (this.#timedRuns < TIMED_RUNS) this.#time(performance.now() - began, end - first);
+    if (++this.#loadedRuns % RUNS_PER_HINT === 0) this.source.readAhead?.();
   }
 
   /**
@@ -189,15 +181,6 @@ export class PageFile {
     if (this.#long.bytes.length === 0) return;
     spare = new WeakRef(this.#long);
     this.#long = bufferOf(0);
-  }
-
-  /** Times the first runs, and starts read-ahead if they appear to come from disk and not from the page cache. */
-  #time(tookMs: number, pages: number): void {
-    this.#timedRuns++;
-    this.#timedMs += tookMs;
-    this.#timedBytes += pages * this.pageSize;
-    if (this.#timedRuns === TIMED_RUNS && this.#timedBytes < this.#timedMs * CACHED_BYTES_PER_MS)
-      this.source.readAhead?.();
   }
 
   #pagesInFile(): number {

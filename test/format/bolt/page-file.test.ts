@@ -172,28 +172,12 @@ test('rejects pages and overflow outside the database or the file', () => {
   );
 });
 
-test('starts read-ahead once for slow runs, and never for fast ones', (t) => {
-  let nowMs = 0;
-  t.mock.method(performance, 'now', () => nowMs);
-  const bytes = manyPages();
-  for (const [delayMs, expected] of [
-    [0.01, 0],
-    [1, 1],
-  ] as const) {
-    let hints = 0;
-    const memory = new MemorySource(bytes);
-    const source: Source = {
-      name: 'slow',
-      size: memory.size,
-      readInto(offset, into) {
-        nowMs += delayMs;
-        memory.readInto(offset, into);
-      },
-      readAhead: () => void hints++,
-      close() {},
-    };
-    const pages = new PageFile(source, 1024, 442);
-    for (let id = 2; id < 202; id++) pages.loadRun(id, id + 127);
-    assert.equal(hints, expected, `${delayMs} ms a run`);
-  }
+test('hints at read-ahead only after many runs', () => {
+  let hints = 0;
+  const source = Object.assign(new MemorySource(manyPages()), { readAhead: () => void hints++ });
+  const pages = new PageFile(source, 1024, 442);
+  for (let id = 2; id < 12; id++) pages.loadRun(id, id + 127);
+  assert.equal(hints, 0);
+  for (let id = 12; id < 202; id++) pages.loadRun(id, id + 127);
+  assert.equal(hints, 3);
 });
