@@ -119,10 +119,6 @@ class PageBuilder implements PageFill {
     this.children = grow(this.children);
   }
 
-  firstKey(): Uint8Array {
-    return this.data.subarray(0, this.keySizes[0] ?? 0);
-  }
-
   /** Encodes the page at `into[at]`. */
   encode(
     into: Uint8Array,
@@ -132,7 +128,7 @@ class PageBuilder implements PageFill {
     isBranch: boolean,
     overflow: number,
   ): void {
-    view.setBigUint64(at, BigInt(id), true);
+    setPageId(view, at, id);
     view.setUint16(at + PAGE_HEADER.fields.flags.offset, isBranch ? PAGE_BRANCH : PAGE_LEAF, true);
     view.setUint16(at + PAGE_HEADER.fields.count.offset, this.count, true);
     view.setUint32(at + PAGE_HEADER.fields.overflow.offset, overflow, true);
@@ -143,7 +139,7 @@ class PageBuilder implements PageFill {
       if (isBranch) {
         view.setUint32(element + BRANCH_ELEMENT.fields.position.offset, dataAt - element, true);
         view.setUint32(element + BRANCH_ELEMENT.fields.keySize.offset, this.keySizes[i]!, true);
-        view.setBigUint64(element + BRANCH_ELEMENT.fields.page.offset, BigInt(this.children[i]!), true);
+        setPageId(view, element + BRANCH_ELEMENT.fields.page.offset, this.children[i]!);
       } else {
         view.setUint32(element + LEAF_ELEMENT.fields.flags.offset, this.flags[i]!, true);
         view.setUint32(element + LEAF_ELEMENT.fields.position.offset, dataAt - element, true);
@@ -166,6 +162,12 @@ class PageBuilder implements PageFill {
     this.clear();
     this.#lastKeySize = 0;
   }
+}
+
+/** Writes a page id as a little-endian u64 without allocating a `bigint`. */
+function setPageId(view: DataView, at: number, id: number): void {
+  view.setUint32(at, id >>> 0, true);
+  view.setUint32(at + 4, Math.floor(id / 2 ** 32), true);
 }
 
 /** Copies bytes. For short ranges a loop is faster than `set`. */
@@ -308,13 +310,13 @@ export class BulkWriter {
   /** Writes a page and adds it to its parent branch at `level`. */
   #closePage(level: number, page: PageBuilder, isBranch: boolean): void {
     this.#isFlushed = true;
-    const key = page.firstKey().slice();
+    // The first key stays at the start of `page.data` until the next element is added to the page.
+    const keySize = page.keySizes[0]!;
     const id = this.#place(page, isBranch);
     this.#branches[level] ??= new PageBuilder();
     const parent = this.#branches[level];
-    if (!hasRoom(parent, key.length, this.#pageSize, BRANCH_COUNT_MIN))
-      this.#closePage(level + 1, parent, true);
-    parent.add(key, 0, key.length, 0, 0, id);
+    if (!hasRoom(parent, keySize, this.#pageSize, BRANCH_COUNT_MIN)) this.#closePage(level + 1, parent, true);
+    parent.add(page.data, 0, keySize, 0, 0, id);
   }
 
   /** Writes a page under the next page id and clears the builder. */

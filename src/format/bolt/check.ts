@@ -33,6 +33,47 @@ export interface KeyBounds {
   parent?: { branch: Page; index: number; range: KeyBounds } | undefined;
 }
 
+/** The bounds of child `index` of a branch. The keys are sliced on demand, because most leaves never need them. */
+export class ChildBounds implements KeyBounds {
+  readonly branch: Page;
+  readonly index: number;
+  /** Bounds of the branch itself. */
+  readonly range: KeyBounds;
+
+  constructor(branch: Page, index: number, range: KeyBounds) {
+    this.branch = branch;
+    this.index = index;
+    this.range = range;
+  }
+
+  get parent(): this {
+    return this;
+  }
+
+  get low(): Uint8Array {
+    return this.branch.branchKey(this.index);
+  }
+
+  get high(): Uint8Array | undefined {
+    return this.index + 1 < this.branch.count ? this.branch.branchKey(this.index + 1) : this.range.high;
+  }
+
+  /** Returns whether the keys of a non-empty leaf are within two keys of the branch. Always false for the last child. */
+  encloses(leaf: Page): boolean {
+    const { index } = this;
+    if (index + 1 >= this.branch.count) return false;
+    return this.#compare(leaf, 0, index) === 0 && this.#compare(leaf, leaf.count - 1, index + 1) < 0;
+  }
+
+  #compare(leaf: Page, leafIndex: number, branchIndex: number): number {
+    const { branch } = this;
+    const start = leaf.keyStart(leafIndex);
+    const bound = branch.branchKeyStart(branchIndex);
+    const boundEnd = bound + branch.branchKeySize(branchIndex);
+    return compareRuns(leaf.bytes, start, start + leaf.keySize(leafIndex), branch.bytes, bound, boundEnd);
+  }
+}
+
 /** Checks pages and reports findings. Without a `report` sink it throws the first finding. */
 export class PageChecker {
   readonly #report: FindingSink | undefined;
@@ -235,7 +276,8 @@ export class PageChecker {
       previousStart = start;
       previousEnd = end;
     }
-    if (count > 0) this.#checkRange(page, range);
+    const isEnclosed = count === 0 || (!isBranch && range instanceof ChildBounds && range.encloses(page));
+    if (!isEnclosed) this.#checkRange(page, range);
   }
 
   #checkRange(page: Page, { low, high }: KeyBounds): void {

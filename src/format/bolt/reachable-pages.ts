@@ -31,7 +31,9 @@ export class ReachablePages {
 
   count(claim: Claim): number {
     let count = 0;
-    for (const one of this.#claims) if (one === claim) count++;
+    const claims = this.#claims;
+    // An iterator would allocate for each page until the loop is optimized.
+    for (let id = 0; id < claims.length; id++) if (claims[id] === claim) count++;
     return count;
   }
 

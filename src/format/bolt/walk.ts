@@ -4,7 +4,7 @@
  */
 import { compareBytes } from '../../bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
-import type { KeyBounds, PageChecker } from './check.ts';
+import { ChildBounds, type KeyBounds, type PageChecker } from './check.ts';
 import { TREE_DEPTH_MAX } from './layout.ts';
 import type { PageFile } from './page-file.ts';
 import { Page } from './page.ts';
@@ -73,11 +73,7 @@ export class LeafWalk {
       const index = this.#isBackward ? branch.count - 1 - turn : turn;
       if (this.#levels.length + 1 === this.depth && !this.#pages.holds(branch.childId(index)))
         this.#loadRun(branch, index);
-      const page = this.#visit(branch.childId(index), {
-        low: branch.branchKey(index),
-        high: index + 1 < branch.count ? branch.branchKey(index + 1) : range.high,
-        parent: { branch, index, range },
-      });
+      const page = this.#visit(branch.childId(index), new ChildBounds(branch, index, range));
       if (page) return page;
     }
     return undefined;
