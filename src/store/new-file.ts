@@ -2,7 +2,6 @@
  * Fills a staged bbolt file, either by a rewrite or by a copy with edits, then syncs and verifies it. A file must be
  * verified before it is committed.
  */
-import { crc32c } from '../bytes/crc32c.ts';
 import type { Disk } from '../bytes/disk.ts';
 import { compareBytes } from '../bytes/order.ts';
 import type { Pacer } from '../bytes/pacer.ts';
@@ -24,7 +23,8 @@ import {
 import type { Row } from './schema/rows.ts';
 
 const FILE_MODE = 0o600;
-const CHUNK_SIZE = 1 << 20;
+/** Read size in bytes. Two chunks fit the CPU cache of one core. */
+const CHUNK_SIZE = 256 << 10;
 
 export interface NewFile {
   disk: Disk;
@@ -77,44 +77,36 @@ export async function createFile<T>(
   }
 }
 
-/** Size and checksum of a byte-for-byte copy. */
+/** The original of a byte-for-byte copy: the first `sizeBytes` of `source`. */
 export interface Copied {
+  source: Source;
   sizeBytes: number;
-  /** CRC-32C. */
-  crc: number;
 }
 
 /** Copies the first `sizeBytes` of `source` into the file. */
 export async function fillWithCopy(
-  file: NewFile,
+  { disk, fd }: NewFile,
   source: Source,
   sizeBytes: number,
   pacer: Pacer,
 ): Promise<Copied> {
-  const crc = await hashStart(source, sizeBytes, pacer, outputTo(file));
-  return { sizeBytes, crc };
+  const copied = { source, sizeBytes };
+  await forEachChunk(copied, pacer, (chunk, offset) => disk.write(fd, chunk, offset));
+  return copied;
 }
 
-/**
- * Returns the CRC-32C of the first `sizeBytes` bytes of the source. If `output` is given, also writes those bytes to
- * it.
- */
-async function hashStart(
-  source: Source,
-  sizeBytes: number,
+async function forEachChunk(
+  { source, sizeBytes }: Copied,
   pacer: Pacer,
-  output?: BulkOutput,
-): Promise<number> {
+  visit: (chunk: Uint8Array, offset: number) => void,
+): Promise<void> {
   const chunk = new Uint8Array(Math.min(CHUNK_SIZE, sizeBytes));
-  let crc = 0;
   for (let offset = 0; offset < sizeBytes; offset += chunk.length) {
     const part = chunk.subarray(0, Math.min(chunk.length, sizeBytes - offset));
     source.readInto(offset, part);
-    crc = crc32c(part, crc);
-    output?.write(part, offset);
+    visit(part, offset);
     if (pacer.isDue()) await pacer.yieldIfDue(offset + part.length, sizeBytes);
   }
-  return crc;
 }
 
 /**
@@ -145,11 +137,16 @@ export function verifyWritten(file: NewFile, written: RewriteResult, pacer: Pace
   return whileSyncing(file, (source) => verifyWrittenEqual(source, written, pacer));
 }
 
-/** Syncs the file and reads back its bytes. Throws unless the checksum matches. */
-export function verifyWrittenCopy(file: NewFile, { sizeBytes, crc }: Copied, pacer: Pacer): Promise<void> {
-  return whileSyncing(file, async (source) => {
-    if ((await hashStart(source, sizeBytes, pacer)) !== crc) throw readBackMismatch(source.name);
-  });
+/** Syncs the file and reads back its bytes. Throws unless they equal the original, which must still be open. */
+export function verifyWrittenCopy(file: NewFile, copied: Copied, pacer: Pacer): Promise<void> {
+  const buffer = new Uint8Array(CHUNK_SIZE);
+  return whileSyncing(file, (written) =>
+    forEachChunk(copied, pacer, (chunk, offset) => {
+      const found = buffer.subarray(0, chunk.length);
+      written.readInto(offset, found);
+      if (compareBytes(found, chunk) !== 0) throw readBackMismatch(written.name);
+    }),
+  );
 }
 
 /**

@@ -124,6 +124,7 @@ test('waits for both the sync and the read-back if either fails', async (t) => {
       }),
   });
   await copy(slow);
-  await assert.rejects(verifyWrittenCopy(slow, { ...copied, crc: 1 }, pacer), { code: 'defrag.failed' });
+  const source = new MemorySource(DATABASE.with(100, 0xee));
+  await assert.rejects(verifyWrittenCopy(slow, { ...copied, source }, pacer), { code: 'defrag.failed' });
   assert.equal(isSynced, true);
 });
