@@ -4,24 +4,23 @@ import { createHash } from 'node:crypto';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { sha256Of, startSha256 } from '../../src/bytes/sha256.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { hashFile, startSha256 } from '../../src/bytes/sha256.ts';
 import { scratch } from '../support/scratch.ts';
 
 const MB = 1 << 20;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const expected = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-test('hashes a prefix of a source across chunk boundaries', () => {
+test('hashes a prefix of a file across chunk boundaries', async (t) => {
+  const path = join(scratch(t), 'file');
   const bytes = Uint8Array.from({ length: 2 * MB + 5 }, (_, i) => (i * 7919) >>> 3);
-  for (const length of [0, 1, MB / 8 - 1, MB / 8, MB / 8 + 1, MB, bytes.length]) {
-    assert.equal(hex(sha256Of(new MemorySource(bytes), length)), expected(bytes.subarray(0, length)));
-  }
-  assert.throws(() => sha256Of(new MemorySource(bytes), bytes.length + 1), { code: 'io.short-read' });
+  writeFileSync(path, bytes);
+  for (const length of [0, 1, MB / 8 - 1, MB / 8, MB / 8 + 1, MB, bytes.length])
+    assert.equal(hex(await hashFile({ path, length })), expected(bytes.subarray(0, length)));
 });
 
-// Files below 16 MB are hashed synchronously, larger ones in a worker.
-for (const size of [1000, 17 * MB]) {
+// Files below 32 MB are hashed on the main thread, larger ones in a worker.
+for (const size of [1000, 31 * MB]) {
   test(`hashes a file of ${size} bytes`, async (t) => {
     const path = join(scratch(t), 'file');
     const bytes = Buffer.alloc(size, 'etcdkit');
@@ -29,7 +28,10 @@ for (const size of [1000, 17 * MB]) {
     assert.equal(hex(await startSha256({ path, length: size }).result), expected(bytes));
     assert.equal(hex(await startSha256({ path, length: size - 3 }).result), expected(bytes.subarray(0, -3)));
     truncateSync(path, size - 1);
-    await assert.rejects(startSha256({ path, length: size }).result, { code: 'io.short-read' });
+    await assert.rejects(startSha256({ path, length: size }).result, {
+      name: 'CorruptError',
+      code: 'io.short-read',
+    });
   });
 
   test(`fails to hash ${size} bytes of a missing file`, async (t) => {
@@ -40,7 +42,7 @@ for (const size of [1000, 17 * MB]) {
 
 test('uses a prepared worker, which does not keep the process alive while idle', (t) => {
   const path = join(scratch(t), 'file');
-  const bytes = Buffer.alloc(17 * MB, 'etcdkit');
+  const bytes = Buffer.alloc(31 * MB, 'etcdkit');
   writeFileSync(path, bytes);
   const module = new URL('../../src/bytes/sha256.js', import.meta.url).href;
   const program = `
@@ -58,10 +60,10 @@ test('uses a prepared worker, which does not keep the process alive while idle',
 
 test('an unawaited digest neither blocks nor fails the process', async (t) => {
   const path = join(scratch(t), 'file');
-  writeFileSync(path, Buffer.alloc(17 * MB));
-  const pending = startSha256({ path, length: 17 * MB });
+  writeFileSync(path, Buffer.alloc(31 * MB));
+  const pending = startSha256({ path, length: 31 * MB });
   pending.cancel();
-  startSha256({ path: `${path}-absent`, length: 17 * MB });
+  startSha256({ path: `${path}-absent`, length: 31 * MB });
   startSha256({ path: `${path}-absent`, length: 5 });
   await new Promise((resolve) => setTimeout(resolve, 50));
 });

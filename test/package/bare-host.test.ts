@@ -85,7 +85,7 @@ describe('the CLI without node_modules', () => {
   });
 
   test('handles a file that is large enough to be hashed in a worker', async (t) => {
-    const database = Buffer.concat([buildDatabase({ records: [put(2, 'a')] }), Buffer.alloc(17 << 20)]);
+    const database = Buffer.concat([buildDatabase({ records: [put(2, 'a')] }), Buffer.alloc(31 << 20)]);
     const path = join(scratch(t), 'long.db');
     const args = ['snapshot', 'status', path, '-w', 'json'];
     writeFileSync(path, sealed(database));

@@ -4,6 +4,7 @@ import { identityOf } from '../../bytes/open-file-holders.ts';
 import { fileAttributesOf, ownerOf } from '../../bytes/ownership.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { commit, stageFile } from '../../bytes/staging.ts';
+import { rewriteCheckingHistory } from '../../check/concurrent-history.ts';
 import { HistoryCheck } from '../../check/history.ts';
 import { CLAIM } from '../../format/bolt/reachable-pages.ts';
 import { assertUnchanged, type Database, openDatabase } from '../../store/database.ts';
@@ -89,7 +90,9 @@ async function replace(
   const staged = stageFile(context.disk, output, replacementOptions(context.disk, output, attributes));
   try {
     const target = boltTarget(staged.file, { hasTrailer: trailer !== undefined });
-    const written = await rewrite(checkedSource(database), undefined, target, pacer);
+    const written = await rewriteCheckingHistory(database, target, (bolt, history, output) =>
+      rewrite(checkedSource({ ...database, bolt }, history), undefined, output, pacer),
+    );
     staged.seal();
     pacer.check();
     assertUnchanged(database);

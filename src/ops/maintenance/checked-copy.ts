@@ -7,12 +7,13 @@ import {
   type CopiedRows,
   copyBolt,
   type Edits,
+  type PageObserver,
   type RowSource,
   type RowWriter,
 } from '../../store/rewrite.ts';
 
 /** Returns a rewrite source that throws on damage, on a SHA-256 mismatch, and if the file changes while it is read. */
-export function checkedSource(database: Database, history?: HistoryCheck): RowSource {
+export function checkedSource(database: Database, history?: PageObserver): RowSource {
   return {
     meta: database.bolt.live,
     copyTo: (writer, edits, pacer) => copyChecked(database, writer, { edits, history, pacer }),
@@ -22,7 +23,7 @@ export function checkedSource(database: Database, history?: HistoryCheck): RowSo
 async function copyChecked(
   database: Database,
   writer: RowWriter,
-  { edits, history, pacer }: { edits: Edits | undefined; history: HistoryCheck | undefined; pacer: Pacer },
+  { edits, history, pacer }: { edits: Edits | undefined; history: PageObserver | undefined; pacer: Pacer },
 ): Promise<CopiedRows> {
   const { bolt, source, contentSize, trailer } = database;
   const digest = startDigest(database);

@@ -5,12 +5,12 @@
 import type { Disk } from '../../../bytes/disk.ts';
 import type { Pacer } from '../../../bytes/pacer.ts';
 import { openFile } from '../../../bytes/source.ts';
+import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
 import { CorruptError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { type BulkResult } from '../../../format/bolt/bulk.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
-import { HistoryCheck } from '../../../check/history.ts';
 import type { Database } from '../../../store/database.ts';
 import {
   boltTarget,
@@ -98,21 +98,23 @@ export async function copyFile(disk: Disk, from: string, to: string, pacer: Pace
 }
 
 /** Rewrites the input and checks every record and lease. */
-async function rewriteChecked(
+function rewriteChecked(
   { database, edits, layout, pacer }: DatabaseJob,
   target: RewriteTarget<BulkResult>,
 ): Promise<RewriteResult> {
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
-  const bolt = new BoltFile(database.source);
-  const leases = new LeaseIdSet();
-  const observers = new Map<string, PageObserver>([
-    ['key', new HistoryCheck(bolt)],
-    ['lease', { leaf: (page) => checkLeaseRows(page, leases, bolt), lost() {} }],
-  ]);
-  const result = await rewrite(boltSource(bolt, observers), edits, target, pacer);
-  // The `preserved` layout copies the freelist unchanged, so it has to be checked.
-  if (layout === 'preserved') checkFreelist(bolt);
-  return result;
+  const unwalked = { ...database, bolt: new BoltFile(database.source) };
+  return rewriteCheckingHistory(unwalked, target, async (bolt, history, output) => {
+    const leases = new LeaseIdSet();
+    const observers = new Map<string, PageObserver>([
+      ['key', history],
+      ['lease', { leaf: (page) => checkLeaseRows(page, leases, bolt), lost() {} }],
+    ]);
+    const result = await rewrite(boltSource(bolt, observers), edits, output, pacer);
+    // The `preserved` layout copies the freelist unchanged, so it has to be checked.
+    if (layout === 'preserved') checkFreelist(bolt);
+    return result;
+  });
 }
 
 /** Returns the size up to the high-water mark. Throws `backup.size` if the file is shorter. */

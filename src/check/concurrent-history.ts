@@ -1,0 +1,60 @@
+/**
+ * Moves the history check of a large rewrite to a worker, which reads the file a second time.
+ *
+ * The worker can only confirm that the history is intact. If it does not, for whatever reason, the check is repeated on
+ * the main thread. Results and errors are therefore the same with any number of cores.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { spawnWorker } from '../bytes/embedded.ts';
+import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../bytes/worker-job.ts';
+import { CorruptError, UnsupportedError } from '../errors.ts';
+import { BoltFile } from '../format/bolt/file.ts';
+import type { Database } from '../store/database.ts';
+import { BOLT_DRY_RUN, type CopiedRows, type PageObserver, type RewriteTarget } from '../store/rewrite.ts';
+import { HistoryCheck } from './history.ts';
+
+/** Rewrites `bolt` into `target`, and passes the leaves of bucket `key` to `history`. */
+export type ObservedRewrite = <Written>(
+  bolt: BoltFile,
+  history: PageObserver,
+  target: RewriteTarget<Written>,
+) => Promise<Written & CopiedRows>;
+
+const UNOBSERVED: PageObserver = { leaf() {}, lost() {} };
+
+/**
+ * Runs `rewrite` and checks the history of `database`, whose `bolt` must not have been walked yet. Throws the first
+ * damage in the order of the walk.
+ */
+export async function rewriteCheckingHistory<Written>(
+  { bolt, path, source }: Database,
+  target: RewriteTarget<Written>,
+  rewrite: ObservedRewrite,
+): Promise<Written & CopiedRows> {
+  if (!isWorthWorker(source.size)) return rewrite(bolt, new HistoryCheck(bolt), target);
+
+  let job: PendingJob<string> | undefined;
+  let isOver = false;
+  const start = (): PendingJob<string> =>
+    (job ??= startJob(spawnWorker(new URL('./history-worker.js', import.meta.url)), path));
+  const confirm = async (): Promise<void> => {
+    if ((await start().result.catch(() => undefined)) === source.fingerprint) return;
+    const again = new BoltFile(source);
+    await rewrite(again, new HistoryCheck(again), BOLT_DRY_RUN);
+  };
+  // The SHA-256 of a backup gets a core first, because it can take longer than everything else.
+  void nextTurn()
+    .then(untilCoreIsFree)
+    .then(() => isOver || start());
+  try {
+    const written = await rewrite(bolt, UNOBSERVED, target).catch(async (error: unknown) => {
+      if (error instanceof CorruptError || error instanceof UnsupportedError) await confirm();
+      throw error;
+    });
+    await confirm();
+    return written;
+  } finally {
+    isOver = true;
+    job?.cancel();
+  }
+}

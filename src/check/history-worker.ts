@@ -1,0 +1,20 @@
+/** The worker thread of `concurrent-history.ts`. It throws at the first damage in bucket `key`. */
+import { openFile } from '../bytes/source.ts';
+import { serveJob } from '../bytes/worker-job.ts';
+import { BoltFile } from '../format/bolt/file.ts';
+import { HistoryCheck } from './history.ts';
+
+// The result identifies the file that was checked.
+serveJob((path: string): string => {
+  const source = openFile(path);
+  try {
+    const bolt = new BoltFile(source);
+    const bucket = bolt.bucket('key');
+    const history = new HistoryCheck(bolt);
+    const leaves = bucket && bolt.leaves(bucket);
+    for (let leaf = leaves?.next(); leaf; leaf = leaves?.next()) history.leaf(leaf);
+    return source.fingerprint;
+  } finally {
+    source.close();
+  }
+});
