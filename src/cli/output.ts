@@ -1,7 +1,7 @@
 /**
  * Writes data to stdout and everything else to stderr. Writes are synchronous, so nothing is lost at exit. If the
- * reader closes the pipe (`
- *  head`), further output is dropped, but the command still returns its normal exit code.
+ * reader closes the pipe, as `head` does, further output is dropped, but the command still returns its normal exit
+ * code.
  */
 import { writeSync } from 'node:fs';
 import { escapeControlsInLines } from '../bytes/go-text.ts';
@@ -14,6 +14,7 @@ const RETRY_MS = 2;
 const GATHERED_MAX = 256 << 10;
 /** Maximum number of UTF-8 bytes per UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3;
+const SHORT_TEXT_MAX = 32;
 
 const closed = new Set<number>();
 let beforeText = (): void => {};
@@ -42,13 +43,23 @@ export function writeSoon(part: string | Uint8Array): boolean {
   if (room > GATHERED_MAX) writeOut(part);
   else {
     if (gathered.length === 0) gathered = Buffer.allocUnsafeSlow(GATHERED_MAX);
-    if (isText) gatheredSize += gathered.write(part, gatheredSize);
+    if (isText) gatherText(part);
     else {
       gathered.set(part, gatheredSize);
       gatheredSize += part.length;
     }
   }
   return !closed.has(STDOUT);
+}
+
+function gatherText(text: string): void {
+  let done = 0;
+  // Many printers write a few characters at a time, and a loop copies those faster than a call into Node.
+  if (text.length <= SHORT_TEXT_MAX) {
+    for (; done < text.length && text.charCodeAt(done) < 0x80; done++)
+      gathered[gatheredSize + done] = text.charCodeAt(done);
+  }
+  gatheredSize += done === text.length ? done : gathered.write(text, gatheredSize);
 }
 
 function flush(): void {

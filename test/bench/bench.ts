@@ -19,6 +19,7 @@ import { type Job, jobs } from './jobs.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
 import { unappliedDirectory } from './recovery-inputs.ts';
 import { restored } from './server-start.ts';
+import { writeSmallEntries } from './small-entries.ts';
 
 const { values } = parseArgs({
   options: {
@@ -95,6 +96,7 @@ function rowOf(job: Job, results: readonly Result[]): string {
 const backup = await databaseFile();
 const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
 const server = await startEtcd('3.6', await restored(backup, join(scratch, 'served')));
+const smallEntries = writeSmallEntries(join(scratch, 'small-entries'));
 const caches: Cache[] = values.cold ? ['cold'] : values.warm ? ['warm'] : ['warm', 'cold'];
 const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
 try {
@@ -107,6 +109,7 @@ try {
       scratch: join(scratch, 'run'),
       endpoint: server.endpoint,
       logged: unpacked('wal/multisegment-3.7.tar.gz', 'seg3.7'),
+      smallEntries,
       unapplied: await unappliedDirectory(),
     };
     for (const [table, all] of Object.entries(jobs(places))) {

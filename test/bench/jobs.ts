@@ -30,6 +30,8 @@ export interface Places {
   endpoint: string;
   /** A data directory with a WAL of 190 MB in three segments. */
   logged: string;
+  /** A data directory with a WAL of 60 MB in small entries. */
+  smallEntries: string;
   /** A data directory with a complete WAL and no database. */
   unapplied: string;
 }
@@ -45,7 +47,7 @@ kill -KILL "$pid"; wait; exit "$found"`;
 
 /** Returns the jobs by table. */
 export function jobs(places: Places): Record<string, Job[]> {
-  const { root, backup, small, scratch, endpoint, logged, unapplied } = places;
+  const { root, backup, small, scratch, endpoint, logged, smallEntries, unapplied } = places;
   const ours = (label: string, ...args: string[]): BenchCommand => ({
     label,
     file: process.execPath,
@@ -147,6 +149,13 @@ export function jobs(places: Places): Record<string, Job[]> {
     targetBytes: undefined,
   });
 
+  const dump = (what: string, path: string): Job => ({
+    name: `wal dump of ${what} (theirs: etcd-dump-logs)`,
+    ours: ours('wal dump', 'wal', 'dump', path),
+    theirs: theirs('tools', 'etcd-dump-logs', path),
+    target: 1,
+    targetBytes: 250 * MB,
+  });
   const emptyNode = { label: 'node -e 0', file: process.execPath, args: ['-e', '0'] };
 
   const core: Job[] = [
@@ -260,13 +269,8 @@ export function jobs(places: Places): Record<string, Job[]> {
       target: 1,
       targetBytes: 250 * MB,
     },
-    {
-      name: 'wal dump of 190 MB (theirs: etcd-dump-logs)',
-      ours: ours('wal dump', 'wal', 'dump', logged),
-      theirs: theirs('tools', 'etcd-dump-logs', logged),
-      target: 1,
-      targetBytes: 250 * MB,
-    },
+    dump('190 MB', logged),
+    dump('60 MB in entries of 200 bytes', smallEntries),
     {
       name: 'recover with one zeroed leaf (theirs: our snapshot verify)',
       ours: onDamaged(ours('recover', 'recover', damaged, '-o', rescued)),

@@ -26,6 +26,11 @@ test('writes chunks of any size in order', () => {
   assert.ok(stdout === expected);
 });
 
+test('encodes short text that starts with ASCII as UTF-8', () => {
+  const { stdout } = written(`for (const text of ['ab', 'c€d', '', 'e\\x7f\\x80']) out.writeSoon(text);`);
+  assert.equal(stdout, 'abc\xe2\x82\xacde\x7f\xc2\x80');
+});
+
 test('lets the caller reuse a chunk immediately', () => {
   const { stdout } = written(`const bytes = Buffer.from('a'); out.writeSoon(bytes); bytes[0] = 0x62;`);
   assert.equal(stdout, 'a');
