@@ -7,18 +7,24 @@ const { join } = require('node:path');
 const { Script } = require('node:vm');
 
 const CACHE = `etcdkit-${process.version}-${process.platform}-${process.arch}.cache`;
+const FOLDER = join(__dirname, '../dist/package');
+/** Wraps the program in a function. The two slashes turn its `#!` line into a comment. */
+const [HEAD, TAIL] = ['(function (require, __filename) {//', '\n})'].map((text) => Buffer.from(text));
 
-function compile(filename, cachedData) {
-  const source = readFileSync(filename, 'utf8').replace(/^#!/, '//');
-  return new Script(`(function (require, __filename) {${source}\n})`, { filename, cachedData });
+function run(folder) {
+  const [filename, cache] = ['etcdkit.cjs', CACHE].map((name) => join(folder, name));
+  // The program is ASCII, and latin1 is the fastest way to decode it.
+  const source = Buffer.concat([HEAD, readFileSync(filename), TAIL]).toString('latin1');
+  const script = new Script(source, { filename, cachedData: existsSync(cache) ? readFileSync(cache) : undefined });
+  script.runInThisContext()(createRequire(filename), filename);
+  return script;
 }
 
-exports.writeCodeCache = (folder) => {
-  writeFileSync(join(folder, CACHE), compile(join(folder, 'etcdkit.cjs')).createCachedData());
-};
+exports.runProgram = () => run(FOLDER);
 
-exports.runProgram = () => {
-  const [program, cache] = ['etcdkit.cjs', CACHE].map((name) => join(__dirname, '../dist/package', name));
-  const script = compile(program, existsSync(cache) ? readFileSync(cache) : undefined);
-  script.runInThisContext()(createRequire(program), program);
-};
+// `node code-cache.js FOLDER COMMAND...` writes the cache after a command, so that it includes the functions that ran.
+if (require.main === module) {
+  const [folder] = process.argv.splice(2, 1);
+  const script = run(folder);
+  process.on('exit', () => writeFileSync(join(folder, CACHE), script.createCachedData()));
+}

@@ -1,11 +1,13 @@
 // Writes the files of the npm package from the compiler's output: the program, the library and its types.
+import { isAscii } from 'node:buffer';
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, posix } from 'node:path';
+import { join, posix, resolve } from 'node:path';
 import { build } from 'esbuild';
-import { writeCodeCache } from '../bin/code-cache.js';
 
 export const WORKERS = {
   'sha256-worker': 'dist/src/bytes/sha256-worker.js',
+  'history-worker': 'dist/src/check/history-worker.js',
   'password-worker': 'dist/src/server/auth/password-worker.js',
 };
 /** Packages with native code, which cannot be bundled. All of them are optional. */
@@ -60,6 +62,13 @@ export async function writePackage(folder) {
   writeCodeCache(folder);
   const inputs = [workers, program].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   writeFileSync(join(folder, 'THIRD-PARTY.txt'), licensesOf(inputs));
+}
+
+/** Writes the cache after a check of a small backup, which runs the code that most commands share. */
+function writeCodeCache(folder) {
+  if (!isAscii(readFileSync(join(folder, 'etcdkit.cjs')))) throw new Error('etcdkit.cjs must be ASCII');
+  const command = ['snapshot', 'verify', 'fixtures/snap/snap-3.6.db', '--write-out=json'];
+  execFileSync(process.execPath, ['bin/code-cache.js', resolve(folder), ...command], { env: {} });
 }
 
 /** Joins the declarations that the library's entry reaches into one file, with an ambient module for each. */

@@ -28,7 +28,7 @@ const OWNERS: Record<string, string> = {
   'crc-32/crc32c.js': 'bytes/crc32c.ts',
   '@node-rs/crc32': 'bytes/crc32c.ts',
   yargs: 'cli/',
-  'yargs/helpers': 'cli/',
+  'yargs-parser': 'cli/',
   pino: 'cli/',
   yaml: 'format/yaml.ts',
   diff: 'ops/inspect/value-diff/',
@@ -220,7 +220,7 @@ test('every source file has a header comment', () => {
 
 test('no source file is unused', () => {
   const used = new Set(SOURCES.flatMap((file) => file.imports.map((specifier) => targetOf(file, specifier))));
-  const workers = ['bytes/sha256-worker.ts', 'server/auth/password-worker.ts'];
+  const workers = ['bytes/sha256-worker.ts', 'check/history-worker.ts', 'server/auth/password-worker.ts'];
   const entries = ['index.ts', 'cli/main.ts', ...workers, 'bytes/crc-32.d.ts'];
   assertNone(SOURCES.map(({ path }) => path).filter((path) => !used.has(path) && !entries.includes(path)));
 });

@@ -12,6 +12,10 @@ type Crc = (bytes: Uint8Array, crc: number) => number;
 /** Below this many bytes a call into native code costs more than it saves. */
 const NATIVE_MIN_BYTES = 384;
 
+/** Total input size after which the addon is loaded. Loading takes about as long as hashing this much without it. */
+const LOAD_AFTER_BYTES = 1 << 20;
+
+let longBytes = 0;
 let native: Crc | undefined;
 let isNativeTried = false;
 
@@ -31,7 +35,7 @@ function loadNative(): Crc | undefined {
 /** Returns the CRC of `bytes[start, end)` as an unsigned 32-bit number. Continues from `crc`; 0 starts a new CRC. */
 export function crc32c(bytes: Uint8Array, crc = 0, start = 0, end = bytes.length): number {
   const run = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
-  if (run.length >= NATIVE_MIN_BYTES) {
+  if (run.length >= NATIVE_MIN_BYTES && (isNativeTried || (longBytes += run.length) >= LOAD_AFTER_BYTES)) {
     const addon = isNativeTried ? native : loadNative();
     if (addon) return addon(run, crc);
   }

@@ -18,7 +18,14 @@ function roundHalfEven(value: number): number {
   return below % 2 === 0 ? below : below + 1;
 }
 
+/** Formats a number with thousands separators. Integers avoid `toLocaleString`, whose first call takes 10 ms. */
+export function withCommas(count: number): string {
+  return Number.isSafeInteger(count)
+    ? String(count).replaceAll(/\B(?=(?:\d{3})+$)/g, ',')
+    : count.toLocaleString('en-US');
+}
+
 /** Returns a count with its noun: `1 write`, `1,202 writes`. */
 export function plural(count: number, noun: string): string {
-  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+  return `${withCommas(count)} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -1,24 +1,24 @@
-/**
- * Parses normalized flags and formats help with yargs. Loading yargs takes half of the start-up time, so this module
- * is imported only when there are flags or help is needed.
- */
-import yargs, { type Argv } from 'yargs';
+/** Parses normalized flags with the parser of yargs. The rest of yargs loads ten times slower, and only help needs it. */
+import parser from 'yargs-parser';
 import type { CommandLine } from './argv.ts';
-import type { Command } from './command.ts';
-import { COMMAND_NAMES, commandsAfter, listSubcommands, loadCommands, NOUNS } from './commands.ts';
-import { type Flags, flagText, type RawFlags } from './flags.ts';
-import { GLOBAL_FLAGS } from './shared-flags.ts';
+import type { Flags, RawFlags } from './flags.ts';
 
-const HELP_WIDTH = 100;
+const CONFIGURATION = {
+  'boolean-negation': false,
+  'camel-case-expansion': false,
+  'dot-notation': false,
+  'parse-numbers': false,
+};
 
 /** Returns the unconverted values of the flags on the command line. */
-export async function parseFlags(line: CommandLine, flags: Flags): Promise<RawFlags> {
-  const parser = bareParser();
-  for (const [name, { kind }] of Object.entries(flags)) {
-    // A repeated flag becomes an array by itself. The option `array` would drop an empty value.
-    parser.option(name, { type: kind === 'boolean' ? 'boolean' : 'string' });
-  }
-  const { _: _words, $0: _program, ...values } = await parser.parseAsync(line.flags.map(keepQuotes));
+export function parseFlags(line: CommandLine, flags: Flags): RawFlags {
+  const names = Object.keys(flags);
+  // A repeated flag becomes an array by itself. The option `array` would drop an empty value.
+  const { _: _words, ...values } = parser(line.flags.map(keepQuotes), {
+    boolean: names.filter((name) => flags[name]!.kind === 'boolean'),
+    string: names.filter((name) => flags[name]!.kind !== 'boolean'),
+    configuration: CONFIGURATION,
+  });
   return values as RawFlags;
 }
 
@@ -27,92 +27,4 @@ function keepQuotes(flag: string): string {
   const equals = flag.indexOf('=');
   const value = flag.slice(equals + 1);
   return /^(["']).*\1$/s.test(value) ? `${flag.slice(0, equals)}="${value}"` : flag;
-}
-
-function bareParser(): Argv {
-  return yargs([])
-    .parserConfiguration({
-      'boolean-negation': false,
-      'camel-case-expansion': false,
-      'dot-notation': false,
-      'parse-numbers': false,
-      'parse-positional-numbers': false,
-      'strip-aliased': true,
-    })
-    .detectLocale(false)
-    .exitProcess(false)
-    .fail(false)
-    .version(false)
-    .help(false)
-    .wrap(HELP_WIDTH);
-}
-
-/** Returns the help text of a command, a noun or the program. */
-export async function helpText({ command, path }: CommandLine, program: string): Promise<string> {
-  const help = bareParser().scriptName([program, command ? '' : path[0]].join(' ').trim());
-  if (command) describeCommand(help, command, program);
-  else await describeGroup(help, path[0], program);
-  const inherited = Object.entries(GLOBAL_FLAGS).filter(([name]) => command?.flags[name] === undefined);
-  describeFlags(help, Object.fromEntries(inherited), 'Global flags:');
-  return `${await help.getHelp()}\n`;
-}
-
-const ARCHIVE_NOTE =
-  'The input may be an archive (.gz, .tar, .tar.gz, .zip), which is unpacked to TMPDIR. Use backup.tar.gz/PATH to select one of several databases in an archive.';
-
-/**
- * Returns whether the command's first operand is an input path, in which case its help gets the note on archives.
- * Commands that accept `-` for stdin are excluded, because their help has its own text about archives.
- */
-const hasInputPath = ({ operands }: Command): boolean => /^<(?:file|dir|before)(?!\|-)/.test(operands.usage);
-
-/** Returns the first paragraphs of a command's help: the usage line, the summary and the details. */
-export function helpParagraphs(command: Command, program: string): string[] {
-  const usage = [program, command.name, command.operands.usage, '[flags]'].filter((part) => part !== '');
-  return [
-    usage.join(' '),
-    command.summary,
-    command.detail,
-    hasInputPath(command) ? ARCHIVE_NOTE : undefined,
-  ].filter((text) => text !== undefined);
-}
-
-function describeCommand(help: Argv, command: Command, program: string): void {
-  help.usage(helpParagraphs(command, program).join('\n\n'));
-  describeFlags(help, command.flags, 'Flags:');
-  for (const name of command.required ?? []) help.demandOption(name);
-  help.epilogue(exampleText([command], program));
-}
-
-async function describeGroup(help: Argv, noun: string | undefined, program: string): Promise<void> {
-  const about = noun === undefined ? 'Recover and maintain etcd data offline' : NOUNS[noun];
-  const words = noun === undefined ? [program] : [program, noun];
-  help.usage([[...words, '<command> [flags]'].join(' '), '', about].join('\n'));
-  for (const [word, summary] of await listSubcommands(noun, program)) help.command(word, summary);
-  const commands = await loadCommands(noun === undefined ? COMMAND_NAMES : commandsAfter(noun, program));
-  const more = `Run ${words.join(' ')} <command> ${flagText('help')} for details on a command.`;
-  help.epilogue(`${exampleText(commands, program)}\n\n${more}`);
-}
-
-/** Formats examples by hand, because yargs would wrap long command lines. */
-function exampleText(commands: readonly Command[], program: string): string {
-  const examples = commands.flatMap(({ examples }) =>
-    commands.length > 1 ? examples.slice(0, 1) : examples,
-  );
-  return ['Examples:', ...examples.map(([line, purpose]) => `  # ${purpose}\n  ${program} ${line}`)].join(
-    '\n',
-  );
-}
-
-function describeFlags(help: Argv, flags: Flags, group: string): void {
-  for (const [name, flag] of Object.entries(flags)) {
-    if (flag.isHidden) continue;
-    const words = flag.words ? `: ${flag.words.join(', ')}` : '';
-    help.option(name, {
-      group: flag.group ?? group,
-      describe: `${flag.text}${words}`,
-      ...(flag.short ? { alias: flag.short } : {}),
-      ...(flag.default === undefined ? {} : { default: flag.default, defaultDescription: flag.default }),
-    });
-  }
 }

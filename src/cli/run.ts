@@ -72,7 +72,7 @@ async function runCommand(
   const { command } = line;
   if (command === undefined || line.wantsHelp) {
     if (line.path.length === 0 && !style.compat) writeOut((await import('./overview.ts')).OVERVIEW);
-    else writeOut(await (await import('./parse.ts')).helpText(line, style.program));
+    else writeOut(await (await import('./help.ts')).helpText(line, style.program));
     return exitCodeOf('good', style);
   }
 
@@ -110,12 +110,12 @@ async function openContext(
   return makeContext({ flags, style, caller: command.name.replace(' ', '/') });
 }
 
-/** Returns the values of all flags of the command. Loads yargs only if the line has flags. */
+/** Returns the values of all flags of the command. Loads the parser only if the line has flags. */
 async function readFlags(command: Command, line: CommandLine): Promise<CommandCall['flags']> {
   const flags = { ...GLOBAL_FLAGS, ...command.flags };
   if (line.flags.length === 0) return flagValues(flags, {});
   const { parseFlags } = await import('./parse.ts');
-  return flagValues(flags, await parseFlags(line, flags));
+  return flagValues(flags, parseFlags(line, flags));
 }
 
 function checkOperands(command: Command, operands: readonly string[], style: Style): void {
@@ -161,7 +161,7 @@ async function repeatAsCobra(error: unknown, line: CommandLine, style: Style): P
   if (!(error instanceof UsageError)) return;
   if (error.code === 'usage.command') writeError(`Run '${style.program} ${flagText('help')}' for usage.\n`);
   else if (error.code === 'usage') {
-    const { helpText } = await import('./parse.ts');
+    const { helpText } = await import('./help.ts');
     writeError(`${await helpText(line, style.program)}\n`);
   } else return;
   writeError(describeError(error, style));

@@ -17,6 +17,9 @@ test('matches known values', () => {
 });
 
 test('matches the portable implementation on long inputs', () => {
+  // The first megabyte loads the addon.
+  const first = new Uint8Array(1 << 20).fill(7);
+  assert.equal(crc32c(first), portable.buf(first) >>> 0);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4000, size: 'max' }), fc.nat(0xffffffff), (bytes, seed) => {
       assert.equal(crc32c(bytes, seed), portable.buf(bytes, seed) >>> 0);

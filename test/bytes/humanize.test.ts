@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { humanizeBytes } from '../../src/bytes/humanize.ts';
+import { humanizeBytes, withCommas } from '../../src/bytes/humanize.ts';
 
 // Printed by go-humanize v1.0.1.
 const KNOWN: [number, string][] = [
@@ -35,4 +35,9 @@ const KNOWN: [number, string][] = [
 
 test('formats sizes like go-humanize', () => {
   for (const [sizeBytes, text] of KNOWN) assert.equal(humanizeBytes(sizeBytes), text, String(sizeBytes));
+});
+
+test('separates thousands as the en-US locale does', () => {
+  for (const count of [0, 7, 999, 1000, -999, -1000, -100_000, 12_345_678, 2 ** 53 - 1, 2 ** 70, 1234.5678])
+    assert.equal(withCommas(count), count.toLocaleString('en-US'));
 });

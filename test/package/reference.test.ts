@@ -10,7 +10,7 @@ import type { Command } from '../../src/cli/command.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { type Ending, EXIT_CODES } from '../../src/cli/exit.ts';
 import { type Flags, flagText } from '../../src/cli/flags.ts';
-import { helpParagraphs } from '../../src/cli/parse.ts';
+import { helpParagraphs } from '../../src/cli/help.ts';
 import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
 import { VERSION } from '../../src/cli/version.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';

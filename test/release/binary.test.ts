@@ -115,7 +115,7 @@ test('restores a zipped backup, and serves it with authentication', async (t) =>
 
 test('hashes a large backup in a worker', (t) => {
   const cwd = workspace(t);
-  const backup = sealed(Buffer.concat([buildDatabase({ records: [put(2, 'a')] }), Buffer.alloc(17 << 20)]));
+  const backup = sealed(Buffer.concat([buildDatabase({ records: [put(2, 'a')] }), Buffer.alloc(31 << 20)]));
   writeFileSync(join(cwd, 'good.db'), backup);
   writeFileSync(join(cwd, 'bad.db'), backup.fill(0, -4));
   succeed(cwd, 'snapshot', 'status', 'good.db');
@@ -127,11 +127,14 @@ test(
   { skip: process.arch !== 'x64' && 'x64 only' },
   (t) => {
     const cwd = workspace(t);
-    succeed(cwd, 'snapshot', 'restore', 'backup.db', '--data-dir=data');
-    const { status, stderr } = etcdkit(cwd, ['snapshot', 'verify', 'data'], { LD_DEBUG: 'files' });
+    writeFileSync(
+      join(cwd, 'large.db'),
+      buildDatabase({ records: [put(2, 'a', { value: Buffer.alloc(2 << 20) })] }),
+    );
+    const { status, stderr } = etcdkit(cwd, ['hashkv', 'large.db'], { LD_DEBUG: 'files' });
     assert.equal(status, 0);
     assert.match(stderr, /calling init: .*crc32\.node/);
-    assert.deepEqual(readdirSync(cwd), ['backup.db', 'data']);
+    assert.deepEqual(readdirSync(cwd), ['backup.db', 'large.db']);
   },
 );
 

@@ -1,5 +1,6 @@
 /** Prints a diff as text: keys marked `+`, `-` or `~`, or groups with their counts. */
 import { escapeControls } from '../../bytes/go-text.ts';
+import { withCommas } from '../../bytes/humanize.ts';
 import type { ComparedState, DiffReport, KeyDifference } from '../../ops/inspect/diff/diff.ts';
 import { CHANGES, type ChangeCounts, type GroupReport } from '../../ops/inspect/diff/group-counts.ts';
 import { writeSoon } from '../output.ts';
@@ -10,8 +11,6 @@ import { COLOURS, leaseText, SIGNS, valueChangeText } from './value-changes.ts';
 
 const INDENT = '    ';
 const GAP = '  ';
-
-const grouped = (count: number): string => count.toLocaleString('en-US');
 
 export class DiffText implements DiffForm {
   readonly #paint: Terminal['paint'];
@@ -36,10 +35,10 @@ export class DiffText implements DiffForm {
 
   groups({ rows, others }: GroupReport): void {
     const all = rows.map((row) => ({ ...row, name: keyText(row.name) || '(in no folder)' }));
-    if (others.groupCount > 0) all.push({ ...others, name: `(${grouped(others.groupCount)} more)` });
+    if (others.groupCount > 0) all.push({ ...others, name: `(${withCommas(others.groupCount)} more)` });
     const columns = CHANGES.filter((change) => all.some((row) => row[change] > 0));
     const cells = (row: ChangeCounts): string[] =>
-      columns.map((change) => (row[change] > 0 ? `${SIGNS[change]}${grouped(row[change])}` : ''));
+      columns.map((change) => (row[change] > 0 ? `${SIGNS[change]}${withCommas(row[change])}` : ''));
     const widths = columns.map((_, column) => Math.max(...all.map((row) => cells(row)[column]!.length)));
     for (const row of all) {
       const numbers = cells(row).map((cell, column) =>
@@ -51,12 +50,12 @@ export class DiffText implements DiffForm {
 
   end({ before, after, same, rewritten, ...counts }: DiffReport): void {
     const changes = CHANGES.filter((change) => counts[change] > 0).map(
-      (change) => `${grouped(counts[change])} ${change}`,
+      (change) => `${withCommas(counts[change])} ${change}`,
     );
-    const again = rewritten > 0 ? ` (${grouped(rewritten)} of them written again)` : '';
-    const parts = [...changes, ...(same > 0 ? [`${grouped(same)} the same${again}`] : [])];
+    const again = rewritten > 0 ? ` (${withCommas(rewritten)} of them written again)` : '';
+    const parts = [...changes, ...(same > 0 ? [`${withCommas(same)} the same${again}`] : [])];
     writeSoon(
-      `${grouped(before)} → ${grouped(after)} keys${parts.length > 0 ? ': ' : ''}${parts.join(', ')}\n`,
+      `${withCommas(before)} → ${withCommas(after)} keys${parts.length > 0 ? ': ' : ''}${parts.join(', ')}\n`,
     );
   }
 }

@@ -1,5 +1,5 @@
 /** Formats the report of `recover`. */
-import { humanizeBytes, plural } from '../../bytes/humanize.ts';
+import { humanizeBytes, plural, withCommas } from '../../bytes/humanize.ts';
 import { showBytes } from '../../bytes/order.ts';
 import { pathArgument } from '../../bytes/shell.ts';
 import { DOUBTS } from '../../ops/recovery/losses.ts';
@@ -22,7 +22,7 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
   }
   for (const [i, { path, by, recordCount }] of report.sources.entries()) {
     const how = by === 'page scan' ? ', found by the page scan' : '';
-    text += line(i === 0 ? 'records' : '', `${recordCount.toLocaleString('en-US')} from ${path}${how}`);
+    text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
   }
   for (const { message } of report.losses) text += line('LOSS', message);
   for (const group of report.affected) text += groupLines(group, lost);

@@ -1,5 +1,5 @@
 /** Formats the report of `du`: rows that add up to the file size, and the size after a defragmentation. */
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { humanizeBytes, withCommas } from '../../bytes/humanize.ts';
 import type { SpaceReport } from '../../ops/inspect/du.ts';
 import type { SpacePart } from '../../ops/inspect/space/parts.ts';
 import { bytesOf, type SpaceRow, type SpaceSums } from '../../ops/inspect/space/rows.ts';
@@ -9,10 +9,9 @@ import type { ReportEntry, Item, ReportValue, Report } from './report.ts';
 
 const LABEL_WIDTH = 10;
 
-const grouped = (count: number): string => count.toLocaleString('en-US');
 const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
 const partsText = (parts: readonly SpacePart[]): string =>
-  parts.map(({ what, bytes }) => `${what} ${grouped(bytes)}`).join(' + ');
+  parts.map(({ what, bytes }) => `${what} ${withCommas(bytes)}`).join(' + ');
 
 interface SpaceTextOptions {
   /** Heading of the name column. */
@@ -26,7 +25,7 @@ export function spaceText(report: SpaceReport, { heading, width }: SpaceTextOpti
   let text = `${path}: ${humanizeBytes(sizeBytes)}${historyText(report)}\n`;
   if (written) text += `Written in revisions ${written.from} to ${written.to}:\n`;
   text += printBars(barRows(report, heading), width);
-  text += line('bytes', `${partsText(report.parts)} = ${grouped(sizeBytes)}`);
+  text += line('bytes', `${partsText(report.parts)} = ${withCommas(sizeBytes)}`);
   if (beside.length > 0) text += line('beside', partsText(beside));
   return text + forecastText(report);
 }
@@ -63,7 +62,7 @@ const HEADINGS = ['size', 'live', 'history', 'keys', 'revisions', 'tombstones'];
 function barRows(report: SpaceReport, heading: string): BarRow[] {
   const { rows, others, total } = report;
   const shown = rows.map((row) => sumsRow(nameText(row), row));
-  if (others.rowCount > 0) shown.push(sumsRow(`(${grouped(others.rowCount)} more)`, others));
+  if (others.rowCount > 0) shown.push(sumsRow(`(${withCommas(others.rowCount)} more)`, others));
   shown.push(...overhead(report).map(overheadRow));
   const size = shown.reduce((sum, row) => sum + row.size, 0);
   const all = { ...sumsRow('(in all)', total), size: 0 };
@@ -94,8 +93,8 @@ function sumsRow(name: string, sums: SpaceSums): BarRow {
     humanizeBytes(bytesOf(sums)),
     humanizeBytes(liveBytes),
     humanizeBytes(historyBytes),
-    grouped(keyCount),
-    grouped(recordCount),
+    withCommas(keyCount),
+    withCommas(recordCount),
     humanizeBytes(tombstoneBytes),
   ];
   return { cells, name, size: bytesOf(sums) };

@@ -1,7 +1,7 @@
 /** Formats a verify report: findings, checked layers and the verdict. */
 import { basename, relative } from 'node:path';
 import { escapeControls } from '../../bytes/go-text.ts';
-import { plural } from '../../bytes/humanize.ts';
+import { plural, withCommas } from '../../bytes/humanize.ts';
 import { type ClusterMatch, type LayerReport, type VerifyReport } from '../../check/report.ts';
 import { describeWhere, type Finding } from '../../errors.ts';
 import type { ReportEntry } from './report.ts';
@@ -10,7 +10,6 @@ const LABEL_WIDTH = 9;
 /** Formats an indented, labelled line of a report. */
 export const reportLine = (label: string, text: string): string =>
   `  ${label.padEnd(LABEL_WIDTH)}${escapeControls(text)}\n`;
-const grouped = (count: number): string => count.toLocaleString('en-US');
 
 export function verifyHeader(path: string): string {
   return `${escapeControls(path)}\n`;
@@ -43,15 +42,15 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
   const count = layers.reduce((sum, layer) => sum + layer.fatal + layer.lossy + layer.notes, 0);
   let text = '';
   if (count > shownFindings)
-    text += reportLine('…', `and ${grouped(count - shownFindings)} more; -w json has the first 1,000`);
+    text += reportLine('…', `and ${withCommas(count - shownFindings)} more; -w json has the first 1,000`);
   if (report.kind !== 'unknown' && totalBytes > 0) {
     text += reportLine('is', describeContent(report));
     text += reportLine('layers', layers.map(describeLayer).join(' · '));
     const parts = bytes.map(
       ({ what, bytes: size, status }) =>
-        `${what} ${grouped(size)}${status === 'skipped' ? ' (skipped)' : ''}`,
+        `${what} ${withCommas(size)}${status === 'skipped' ? ' (skipped)' : ''}`,
     );
-    text += reportLine('bytes', `${parts.join(' + ')} = ${grouped(totalBytes)}`);
+    text += reportLine('bytes', `${parts.join(' + ')} = ${withCommas(totalBytes)}`);
     text += comparedLine(report);
     for (const { version, from, obstacle } of report.starts) {
       text += reportLine(
@@ -63,7 +62,7 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
   if (report.cluster) text += reportLine('cluster', describeCluster(report.cluster));
   const damage =
     verdict === 'DAMAGED'
-      ? ` (${grouped(report.damageCount)} finding${report.damageCount === 1 ? '' : 's'})`
+      ? ` (${withCommas(report.damageCount)} finding${report.damageCount === 1 ? '' : 's'})`
       : '';
   return `${text}${verdict}${damage}: ${next}\n`;
 }
@@ -83,7 +82,7 @@ function describeCluster({
 function comparedLine({ facts }: VerifyReport): string {
   const { revisionsCompared: compared, revisionsAboveCompaction: total, keysCompared } = facts;
   if (compared === undefined) return '';
-  const revisions = `${grouped(Number(compared))} of ${grouped(Number(total))} revisions above the last compaction`;
+  const revisions = `${withCommas(Number(compared))} of ${withCommas(Number(total))} revisions above the last compaction`;
   return reportLine(
     'compared',
     `with the WAL: ${revisions}${keysCompared === 'all' ? ', and all live keys' : ''}`,

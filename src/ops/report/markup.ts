@@ -1,5 +1,5 @@
 /** Builds HTML from templates that escape every inserted string. */
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { humanizeBytes, withCommas } from '../../bytes/humanize.ts';
 
 /** HTML that is safe to insert as it is. */
 export class Markup {
@@ -28,8 +28,6 @@ function encode(content: Content): string {
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, '\uFFFD')
     .replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }
-
-export const withCommas = (count: number): string => count.toLocaleString('en-US');
 
 export const countData = (count: number): Markup =>
   markup`<data value="${count}">${withCommas(count)}</data>`;

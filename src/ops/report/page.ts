@@ -1,22 +1,13 @@
 /** Renders a report as one HTML document. The document has no script and loads nothing. */
 import { createHash } from 'node:crypto';
-import { plural } from '../../bytes/humanize.ts';
+import { plural, withCommas } from '../../bytes/humanize.ts';
 import { pathArgument } from '../../bytes/shell.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { CODES } from '../../errors.ts';
 import { CHANGES, type ChangeCounts, sumOf } from '../inspect/diff/group-counts.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
-import {
-  collapsed,
-  type Content,
-  countData,
-  htmlTable,
-  Markup,
-  markup,
-  sizeData,
-  withCommas,
-} from './markup.ts';
+import { collapsed, type Content, countData, htmlTable, Markup, markup, sizeData } from './markup.ts';
 import { pagesSection } from './pages-section.ts';
 import type { Redaction } from './redaction.ts';
 import { busiestSection, spaceSection, writesSection } from './space-sections.ts';

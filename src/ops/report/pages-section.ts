@@ -1,9 +1,9 @@
 /** The section of a report with the map of the pages. */
-import { plural } from '../../bytes/humanize.ts';
+import { plural, withCommas } from '../../bytes/humanize.ts';
 import type { PageMap } from '../inspect/db/map.ts';
 import { ALARMING, gridOf } from '../inspect/db/map-cells.ts';
 import { pathsOf } from '../inspect/db/map-drawing.ts';
-import { collapsed, countData, htmlTable, type Markup, markup, sizeData, withCommas } from './markup.ts';
+import { collapsed, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
 
 const CELLS_MAX = 2048;
 /** Minimum ratio of the width of the map to its height. */

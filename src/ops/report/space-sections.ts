@@ -1,18 +1,9 @@
 /** The sections of a report on space, writes and busiest keys. */
-import { humanizeBytes, plural } from '../../bytes/humanize.ts';
+import { humanizeBytes, plural, withCommas } from '../../bytes/humanize.ts';
 import { pathArgument } from '../../bytes/shell.ts';
 import { bytesOf, type SpaceSums } from '../inspect/space/rows.ts';
 import type { SpaceFigures } from './figures.ts';
-import {
-  collapsed,
-  type Content,
-  countData,
-  htmlTable,
-  type Markup,
-  markup,
-  sizeData,
-  withCommas,
-} from './markup.ts';
+import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
 import type { NameType, Redaction } from './redaction.ts';
 import { drawTreemap, type Tile } from './treemap.ts';
 import type { Groups, ObjectGroups, WriteBin } from './usage.ts';

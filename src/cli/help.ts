@@ -1,0 +1,89 @@
+/** Formats help with yargs. Loading yargs doubles the start-up time, so this module is imported on demand. */
+import yargs, { type Argv } from 'yargs';
+import type { CommandLine } from './argv.ts';
+import type { Command } from './command.ts';
+import { COMMAND_NAMES, commandsAfter, listSubcommands, loadCommands, NOUNS } from './commands.ts';
+import { type Flags, flagText } from './flags.ts';
+import { GLOBAL_FLAGS } from './shared-flags.ts';
+
+const HELP_WIDTH = 100;
+
+function bareParser(): Argv {
+  return yargs([])
+    .detectLocale(false)
+    .exitProcess(false)
+    .fail(false)
+    .version(false)
+    .help(false)
+    .wrap(HELP_WIDTH);
+}
+
+/** Returns the help text of a command, a noun or the program. */
+export async function helpText({ command, path }: CommandLine, program: string): Promise<string> {
+  const help = bareParser().scriptName([program, command ? '' : path[0]].join(' ').trim());
+  if (command) describeCommand(help, command, program);
+  else await describeGroup(help, path[0], program);
+  const inherited = Object.entries(GLOBAL_FLAGS).filter(([name]) => command?.flags[name] === undefined);
+  describeFlags(help, Object.fromEntries(inherited), 'Global flags:');
+  return `${await help.getHelp()}\n`;
+}
+
+const ARCHIVE_NOTE =
+  'The input may be an archive (.gz, .tar, .tar.gz, .zip), which is unpacked to TMPDIR. Use backup.tar.gz/PATH to select one of several databases in an archive.';
+
+/**
+ * Returns whether the command's first operand is an input path, in which case its help gets the note on archives.
+ * Commands that accept `-` for stdin are excluded, because their help has its own text about archives.
+ */
+const hasInputPath = ({ operands }: Command): boolean => /^<(?:file|dir|before)(?!\|-)/.test(operands.usage);
+
+/** Returns the first paragraphs of a command's help: the usage line, the summary and the details. */
+export function helpParagraphs(command: Command, program: string): string[] {
+  const usage = [program, command.name, command.operands.usage, '[flags]'].filter((part) => part !== '');
+  return [
+    usage.join(' '),
+    command.summary,
+    command.detail,
+    hasInputPath(command) ? ARCHIVE_NOTE : undefined,
+  ].filter((text) => text !== undefined);
+}
+
+function describeCommand(help: Argv, command: Command, program: string): void {
+  help.usage(helpParagraphs(command, program).join('\n\n'));
+  describeFlags(help, command.flags, 'Flags:');
+  for (const name of command.required ?? []) help.demandOption(name);
+  help.epilogue(exampleText([command], program));
+}
+
+async function describeGroup(help: Argv, noun: string | undefined, program: string): Promise<void> {
+  const about = noun === undefined ? 'Recover and maintain etcd data offline' : NOUNS[noun];
+  const words = noun === undefined ? [program] : [program, noun];
+  help.usage([[...words, '<command> [flags]'].join(' '), '', about].join('\n'));
+  for (const [word, summary] of await listSubcommands(noun, program)) help.command(word, summary);
+  const commands = await loadCommands(noun === undefined ? COMMAND_NAMES : commandsAfter(noun, program));
+  const more = `Run ${words.join(' ')} <command> ${flagText('help')} for details on a command.`;
+  help.epilogue(`${exampleText(commands, program)}\n\n${more}`);
+}
+
+/** Formats examples by hand, because yargs would wrap long command lines. */
+function exampleText(commands: readonly Command[], program: string): string {
+  const examples = commands.flatMap(({ examples }) =>
+    commands.length > 1 ? examples.slice(0, 1) : examples,
+  );
+  return ['Examples:', ...examples.map(([line, purpose]) => `  # ${purpose}\n  ${program} ${line}`)].join(
+    '\n',
+  );
+}
+
+function describeFlags(help: Argv, flags: Flags, group: string): void {
+  for (const [name, flag] of Object.entries(flags)) {
+    if (flag.isHidden) continue;
+    const words = flag.words ? `: ${flag.words.join(', ')}` : '';
+    help.option(name, {
+      group: flag.group ?? group,
+      describe: `${flag.text}${words}`,
+      ...(flag.short ? { alias: flag.short } : {}),
+      ...(flag.default === undefined ? {} : { default: flag.default, defaultDescription: flag.default }),
+    });
+  }
+}
