@@ -3,7 +3,7 @@
  *
  *   npm run bench -- [--size MB] [--runs N] [--warm | --cold] [--file BACKUP] [--only NAME]
  *
- * `--only` takes a part of a job's name, or `core` for the first table.
+ * `--only` takes a part of a job's name, or the name of a table: `core` or `others`.
  * Real etcd creates the database, which is kept in the oracle's cache for the next run.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
