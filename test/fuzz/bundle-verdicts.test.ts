@@ -4,7 +4,7 @@
  * repeats a run.
  */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import type { Layer, VerifyReport } from '../../src/check/report.ts';
@@ -192,6 +192,18 @@ test(`reports the same for ${DIRECTORY_ROUNDS} damaged directories as for their 
       writeFileSync(file, original);
     }
   }
+});
+
+test('reports the same for a directory without meta pages as for its archive', async (t) => {
+  const folder = scratch(t);
+  const { path } = directoryBases(folder)[0]!;
+  const archive = join(folder, 'packed.tar.gz');
+  truncateSync(join(path, 'member', 'snap', 'db'), 17);
+  writeFileSync(archive, await tarGz(entriesOf(path)));
+  const [packed, plain] = [await verifyBundle(archive, {}, context), await verify(path)];
+  const roots = [`${archive}: `, `${path}/`];
+  assert.equal(plain.verdict, 'UNREADABLE');
+  assert.deepEqual(saying(packed, roots), saying(plain, roots));
 });
 
 test('accepts every undamaged fixture, as stored and as a bundle', async (t) => {

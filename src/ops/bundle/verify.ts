@@ -93,6 +93,8 @@ class BundleCheck {
   readonly #sink: FindingSink;
   /** The first damaged database, as a command names it. */
   #damagedPath: string | undefined;
+  /** Report of the first database that could not be opened. */
+  #unreadable: VerifyReport | undefined;
 
   constructor(path: string, options: CheckOptions, context: Context) {
     this.#path = path;
@@ -239,7 +241,9 @@ class BundleCheck {
       if (status === 'incomplete') this.#findings.noteIncomplete(layer);
     }
     if (report.damageCount > 0) this.#damagedPath ??= path;
-    return report.verdict === 'UNREADABLE' ? undefined : report;
+    if (report.verdict !== 'UNREADABLE') return report;
+    this.#unreadable ??= report;
+    return undefined;
   }
 
   /** Returns the path to verify for a database: its data or member directory, or else the file itself. */
@@ -284,7 +288,8 @@ class BundleCheck {
     if (first) return failure?.hint ? { ...placed, next: failure.hint } : placed;
     const hint = report.findings.findLast((finding) => finding.hint !== undefined)?.hint;
     const next = hint ?? (failure ? stepAfter(failure) : 'use another backup');
-    return { ...placed, kind: 'unknown', verdict: 'UNREADABLE', next };
+    const { kind = 'unknown', bytes = placed.bytes, totalBytes = placed.totalBytes } = this.#unreadable ?? {};
+    return { ...placed, kind, bytes, totalBytes, verdict: 'UNREADABLE', next };
   }
 
   get #isFile(): boolean {
