@@ -155,11 +155,12 @@ describe('puts among deletions', () => {
     const many = Array.from({ length: 50_000 }, (_, i) => String(i).padStart(6, '0'));
     const half = (from: number): MessageInit<RequestOp>[] =>
       many.slice(from, from + 25_000).map((one) => remove(`d${one}`, `d${one}x`));
-    const began = performance.now();
+    const before = process.cpuUsage();
     const request = txn({
       success: [within(half(0)), within(half(25_000)), within(many.map((one) => put(`p${one}`)))],
     });
     checkTxn(request, 200_000);
-    assert.ok(performance.now() - began < 3000);
+    // Comparing every pair would take minutes. CPU time does not depend on the load of the machine.
+    assert.ok(process.cpuUsage(before).user < 10_000_000);
   });
 });
