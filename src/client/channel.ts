@@ -2,13 +2,13 @@
  * A connection to one gRPC server. It never reconnects: after the connection is lost, calls fail with UNAVAILABLE and
  * the caller must open a new channel.
  */
-import { type ClientHttp2Session, connect } from 'node:http2';
+import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { UsageError } from '../errors.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { formatTimeout } from '../rpc/timeout.ts';
-import { type CallOptions, ClientStream } from './client-stream.ts';
+import { type CallOptions, ClientStream, UnsentError } from './client-stream.ts';
 
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
@@ -52,6 +52,8 @@ export class Channel {
   readonly #options: ChannelOptions;
   readonly #scheme: string;
   #loss: string | undefined;
+  /** Highest stream id that the server may have processed, according to its GOAWAY. */
+  #lastStreamId: number | undefined;
   #openCalls = 0;
 
   private constructor(endpoint: string, session: ClientHttp2Session, options: ChannelOptions) {
@@ -62,14 +64,16 @@ export class Channel {
     session.on('error', (error: Error) => {
       this.#loss ??= `lost the connection to ${endpoint}: ${error.message}`;
     });
-    session.on('goaway', (code: number, _last: number, data?: Uint8Array) => {
+    session.on('goaway', (code: number, lastStreamId: number, data?: Uint8Array) => {
+      this.#lastStreamId = lastStreamId;
       const why = data && data.length > 0 ? ` (${Buffer.from(data).toString('latin1')})` : '';
       this.#loss ??= `${endpoint} closed the connection with HTTP/2 error code ${code}${why}`;
     });
   }
 
   /**
-   * Connects to `http://host:port`, `https://host:port`, `host:port` or `unix:/path`. Throws UNAVAILABLE on failure.
+   * Connects to `http://host:port`, `https://host:port`, `host:port`, `unix:/path` or `unixs:/path`. Throws
+   * UNAVAILABLE on failure.
    */
   static async connect(endpoint: string, options: ChannelOptions = {}): Promise<Channel> {
     const target = parseEndpoint(endpoint);
@@ -93,7 +97,7 @@ export class Channel {
     try {
       await new Promise<void>((resolve, reject) => {
         const fail = (why: string, cause?: unknown): void =>
-          reject(new RpcError(STATUS.unavailable, `cannot connect to ${endpoint}: ${why}`, cause));
+          reject(new UnsentError(`cannot connect to ${endpoint}: ${why}`, cause));
         session.on('connect', () => session.setLocalWindowSize(CONNECTION_WINDOW));
         // Wait for SETTINGS: any TCP server accepts the connection, but only an HTTP/2 server sends that frame.
         session.once('remoteSettings', () => resolve());
@@ -131,9 +135,7 @@ export class Channel {
 
   /** Starts a bidirectional streaming call. */
   stream(path: string, options: CallOptions = {}): ClientStream {
-    if (this.isClosed) {
-      throw new RpcError(STATUS.unavailable, this.#whyClosed);
-    }
+    if (this.isClosed) throw new UnsentError(this.#whyClosed);
     const { timeoutMs } = options;
     const request = this.#session.request({
       ':method': 'POST',
@@ -145,12 +147,18 @@ export class Channel {
       ...this.#options.metadata,
       ...options.metadata,
     });
+    const streamId = request.id ?? 0;
     this.#openCalls++;
     request.on('close', () => this.#openCalls--);
     return new ClientStream(request, {
       ...options,
       messageSizeMax: this.#options.messageSizeMax ?? MESSAGE_SIZE_MAX,
       connectionLoss: () => (this.isClosed ? this.#whyClosed : undefined),
+      // After a GOAWAY, `rstCode` may be the code of the whole connection, so only the id counts.
+      isRefused: () =>
+        this.#lastStreamId === undefined
+          ? request.rstCode === constants.NGHTTP2_REFUSED_STREAM
+          : streamId > this.#lastStreamId,
     });
   }
 
@@ -179,6 +187,10 @@ export class Channel {
 
   get #whyClosed(): string {
     return this.#loss ?? `the connection to ${this.endpoint} is closed`;
+  }
+
+  get hasCalls(): boolean {
+    return this.#openCalls > 0;
   }
 
   /** Whether the channel is closed to new calls. */
@@ -211,9 +223,10 @@ function openSocket({ to, isSecure }: Target, tls: ChannelTls = {}): Socket {
   });
 }
 
-function parseEndpoint(endpoint: string): Target {
-  const unix = /^unix:(?:\/\/)?(.+)$/.exec(endpoint);
-  if (unix) return { authority: 'http://localhost', isSecure: false, to: { path: unix[1]! } };
+/** Throws `UsageError` if the endpoint is malformed. */
+export function parseEndpoint(endpoint: string): Target {
+  const unix = /^unix(s?):(?:\/\/)?(.+)$/.exec(endpoint);
+  if (unix) return { authority: 'http://localhost', isSecure: unix[1] === 's', to: { path: unix[2]! } };
   const text = /^[a-z]+:\/\//i.test(endpoint) ? endpoint : `http://${endpoint}`;
   const url = URL.parse(text);
   if (!url || !/^https?:$/.test(url.protocol) || url.hostname === '') {

@@ -7,7 +7,7 @@ import { RpcError, STATUS, type Status } from '../rpc/status.ts';
 
 const UNREAD_BYTES_MAX = 64 * 1024;
 const QUEUED_BYTES_MAX = 64 * 1024;
-const TIMER_MS_MAX = 2 ** 31 - 1;
+export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export interface CallOptions {
   /** Time after which the call fails with DEADLINE_EXCEEDED. It is also sent to the server. */
@@ -18,10 +18,19 @@ export interface CallOptions {
   metadata?: Readonly<Record<string, string>> | undefined;
 }
 
+/** The failure of a call that no server has processed. Even a write can be sent again. */
+export class UnsentError extends RpcError {
+  constructor(message: string, cause?: unknown) {
+    super(STATUS.unavailable, message, cause);
+  }
+}
+
 export interface ClientStreamOptions extends CallOptions {
   messageSizeMax: number;
   /** Returns the reason the connection was lost, or undefined if it is still open. */
   connectionLoss(): string | undefined;
+  /** Returns whether the server has declared that it did not process the stream. */
+  isRefused(): boolean;
 }
 
 type Headers = Record<string, string | string[] | number | undefined>;
@@ -135,11 +144,13 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
   /** Returns the error for a call that ended without a status. */
   #lack(): RpcError {
     const loss = this.#options.connectionLoss();
+    if (this.#options.isRefused())
+      return new UnsentError(loss ?? resetText(constants.NGHTTP2_REFUSED_STREAM));
     if (loss !== undefined) return new RpcError(STATUS.unavailable, loss);
     const code = this.#stream.rstCode;
     if (code !== constants.NGHTTP2_NO_ERROR) {
       const status = RESET_STATUS[code] ?? STATUS.internal;
-      return new RpcError(status, `the server reset the call with HTTP/2 error code ${code}`);
+      return new RpcError(status, resetText(code));
     }
     if (this.#httpStatus !== 0 && this.#httpStatus !== constants.HTTP_STATUS_OK) {
       const text = `the server answered with HTTP status ${this.#httpStatus} instead of a gRPC status`;
@@ -148,6 +159,8 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
     return new RpcError(STATUS.internal, 'the server ended the call without a status');
   }
 }
+
+const resetText = (code: number): string => `the server reset the call with HTTP/2 error code ${code}`;
 
 const RESET_STATUS: Record<number, Status> = {
   [constants.NGHTTP2_REFUSED_STREAM]: STATUS.unavailable,

@@ -1,9 +1,10 @@
 /** Authenticates with a server in the same way as etcd's client (etcd v3.6 client/v3/client.go). */
 import { authenticateRequest, authenticateResponse } from '../format/proto/auth-service.ts';
+import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
+import type { CallOptions } from './client-stream.ts';
 
-const PATH = '/etcdserverpb.Auth/Authenticate';
 const OFF = 'etcdserver: authentication is not enabled';
 
 export interface UserLogin {
@@ -15,10 +16,10 @@ export interface UserLogin {
 export async function logIn(
   channel: Channel,
   user: UserLogin,
-  signal?: AbortSignal,
+  options: CallOptions = {},
 ): Promise<Readonly<Record<string, string>>> {
   try {
-    const answer = await channel.unary(PATH, authenticateRequest.encode(user), { signal });
+    const answer = await channel.unary(API.Authenticate.path, authenticateRequest.encode(user), options);
     return { token: authenticateResponse.decode(answer).token };
   } catch (error) {
     const isOff =

@@ -48,7 +48,7 @@ export class Session {
     try {
       return new Session(endpoint, channel, {
         signal,
-        metadata: user && (await logIn(channel, user, signal)),
+        metadata: user && (await logIn(channel, user, { signal })),
       });
     } catch (error) {
       await channel.close();

@@ -1,0 +1,135 @@
+/** The attempts of one call: its deadline, the choice of a connection, and the pauses between retries. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { MethodName } from '../rpc/api.ts';
+import { RpcError, STATUS } from '../rpc/status.ts';
+import type { Channel } from './channel.ts';
+import { type CallOptions, TIMER_MS_MAX } from './client-stream.ts';
+import type { Link, Pool } from './pool.ts';
+import { classify, REPEATABLE } from './retry.ts';
+
+const PAUSE_MS_MIN = 25;
+const PAUSE_MS_MAX = 500;
+/** Time by which the server's report of an expired deadline may precede the client's own timer. */
+const EXPIRY_SLACK_MS = 10;
+/** Limit of consecutive logins. A new token can be stale at once if users or roles are being changed. */
+const LOGINS_MAX = 5;
+
+export interface RequestOptions {
+  /** Time after which the call fails with DEADLINE_EXCEEDED. It includes connecting, logging in and all retries. */
+  timeoutMs?: number | undefined;
+  /** Signal that makes the call fail with CANCELLED. */
+  signal?: AbortSignal | undefined;
+  /** Makes a member without a leader reject the call instead of waiting. */
+  requiresLeader?: boolean | undefined;
+  /** Fails after one attempt for each endpoint, instead of retrying until the deadline. */
+  failsFast?: boolean | undefined;
+}
+
+export class Attempts {
+  readonly #pool: Pool;
+  readonly #method: MethodName;
+  readonly #options: RequestOptions;
+  readonly #deadlineMs: number | undefined;
+  readonly #timer: NodeJS.Timeout | undefined;
+  readonly #over = new AbortController();
+  readonly #cancel = (): void => this.#over.abort(new RpcError(STATUS.cancelled, 'context canceled'));
+  #link: Link | undefined;
+  #lastError: unknown;
+  #failureCount = 0;
+  #loginCount = 0;
+
+  /** Starts the clock. The caller must call {@link end}. */
+  constructor(pool: Pool, method: MethodName, options: RequestOptions) {
+    this.#pool = pool;
+    this.#method = method;
+    this.#options = options;
+    const { timeoutMs, signal } = options;
+    if (timeoutMs !== undefined && timeoutMs <= TIMER_MS_MAX) {
+      this.#deadlineMs = performance.now() + timeoutMs;
+      if (timeoutMs <= 0) this.#expire();
+      else this.#timer = setTimeout(() => this.#expire(), timeoutMs);
+    }
+    for (const each of [signal, pool.closed]) {
+      if (each?.aborted) this.#cancel();
+      each?.addEventListener('abort', this.#cancel);
+    }
+  }
+
+  #expire(): void {
+    if (this.#link) this.#pool.avoid(this.#link);
+    this.#over.abort(new RpcError(STATUS.deadlineExceeded, 'context deadline exceeded', this.#lastError));
+  }
+
+  /** Waits for a connection, and returns it with the options for one attempt. */
+  async next(): Promise<{ channel: Channel; call: CallOptions }> {
+    const { signal } = this.#over;
+    while (!this.#link) {
+      try {
+        this.#link = await this.#pool.acquire(signal, (error) => (this.#lastError = error));
+      } catch (error) {
+        signal.throwIfAborted();
+        if (classify(error) !== 'unsent' || this.#options.failsFast) throw error;
+        this.#failureCount += this.#pool.size;
+        await this.#pause();
+      }
+    }
+    const { channel, metadata } = this.#link;
+    const call = {
+      signal,
+      timeoutMs: this.#deadlineMs === undefined ? undefined : this.#deadlineMs - performance.now(),
+      metadata: this.#options.requiresLeader ? { ...metadata, hasleader: 'true' } : metadata,
+    };
+    return { channel, call };
+  }
+
+  /** Records the failure of an attempt. Throws the call's error, unless another attempt is allowed. */
+  async fail(error: unknown, { canRetry = true } = {}): Promise<void> {
+    if (isExpiry(error) && performance.now() + EXPIRY_SLACK_MS >= (this.#deadlineMs ?? Infinity))
+      this.#expire();
+    this.#over.signal.throwIfAborted();
+    const [pool, link, failure] = [this.#pool, this.#link!, classify(error)];
+    this.#link = undefined;
+    this.#lastError = error;
+    if (failure === 'token') {
+      pool.dropToken(link);
+      if (canRetry && pool.hasUser && ++this.#loginCount <= LOGINS_MAX) return;
+      throw error;
+    }
+    if (failure === 'final') throw error;
+    pool.avoid(link);
+    const isAllowed =
+      failure === 'unsent' || (failure === 'learner' ? pool.size > 1 : REPEATABLE.has(this.#method));
+    if (!canRetry || !isAllowed) throw error;
+    // Every endpoint gets an attempt before the first pause.
+    if (++this.#failureCount < pool.size) return;
+    if (this.#options.failsFast) throw error;
+    await this.#pause();
+  }
+
+  /** Records that a stream works, so that its next failure is retried without a pause. */
+  succeed(): void {
+    this.#failureCount = this.#loginCount = 0;
+  }
+
+  async #pause(): Promise<void> {
+    const { signal } = this.#over;
+    const roundCount = Math.floor(this.#failureCount / this.#pool.size);
+    const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (roundCount - 1));
+    // The jitter keeps the clients of a failed member from returning at the same moment.
+    await sleep(pauseMs * (0.8 + 0.4 * Math.random()), undefined, { signal }).catch(() => {});
+    signal.throwIfAborted();
+  }
+
+  end(): void {
+    clearTimeout(this.#timer);
+    this.#options.signal?.removeEventListener('abort', this.#cancel);
+    this.#pool.closed.removeEventListener('abort', this.#cancel);
+  }
+}
+
+/** Returns whether the error is one of the forms in which a server reports that the caller's deadline has passed. */
+const isExpiry = (error: unknown): boolean =>
+  error instanceof RpcError &&
+  (error.status === STATUS.deadlineExceeded ||
+    error.status === STATUS.cancelled ||
+    error.message === 'context deadline exceeded');

@@ -1,0 +1,148 @@
+/** A client of an etcd cluster, with failover, deadlines and retries. See docs/client.md. */
+import type { Message, MessageInit } from '../format/proto/field.ts';
+import type { WatchCreateRequest } from '../format/proto/watchpb.ts';
+import {
+  API,
+  type MethodName,
+  type RequestOf,
+  type ResponseOf,
+  type StreamMethod,
+  type UnaryMethod,
+} from '../rpc/api.ts';
+import { Attempts, type RequestOptions } from './attempts.ts';
+import { keepAlive, type Renewal } from './keep-alive.ts';
+import { type ConnectionOptions, Pool } from './pool.ts';
+import { Watch, type WatchOptions } from './watch.ts';
+
+export interface ClientOptions extends ConnectionOptions {
+  /**
+   * Members of one cluster: `http://host:port`, `https://host:port`, `unix:path`, `unixs:path` or `host:port`. The last
+   * form uses TLS if there are TLS settings.
+   */
+  endpoints: readonly string[];
+  /** Default `timeoutMs` of `call`. Without it, a call waits for as long as the cluster is unreachable. */
+  callTimeoutMs?: number | undefined;
+  /** Default `failsFast` of `call` and `stream`. */
+  failsFast?: boolean | undefined;
+}
+
+/** Failed calls throw `RpcError`. If the deadline passes, its `cause` is the last failure before that. */
+export class Client {
+  readonly endpoints: readonly string[];
+  readonly #options: ClientOptions;
+  readonly #pool: Pool;
+  readonly #children = new Map<string, Client>();
+
+  /** Checks the endpoints and reads the TLS files. The first call connects. */
+  constructor(options: ClientOptions) {
+    this.endpoints = [...options.endpoints];
+    this.#options = options;
+    this.#pool = new Pool(this.endpoints, options);
+  }
+
+  /** Sends one request and returns its response. `LeaseKeepAlive` renews a lease once. */
+  async call<M extends UnaryMethod>(
+    method: M,
+    request: RequestOf<M>,
+    options: RequestOptions = {},
+  ): Promise<ResponseOf<M>> {
+    const { path, message, response } = encodeCall(method, request);
+    const attempts = this.#start(method, {
+      ...options,
+      timeoutMs: options.timeoutMs ?? this.#options.callTimeoutMs,
+    });
+    try {
+      for (;;) {
+        const { channel, call } = await attempts.next();
+        try {
+          return response.decode(await channel.unary(path, message, call));
+        } catch (error) {
+          await attempts.fail(error);
+        }
+      }
+    } finally {
+      attempts.end();
+    }
+  }
+
+  /** Sends one request and yields its responses. The call is never retried after the first response. */
+  async *stream<M extends StreamMethod>(
+    method: M,
+    request: RequestOf<M>,
+    options: RequestOptions = {},
+  ): AsyncGenerator<ResponseOf<M>, void> {
+    const { path, message, response } = encodeCall(method, request);
+    const attempts = this.#start(method, options);
+    let canRetry = true;
+    try {
+      for (;;) {
+        const { channel, call } = await attempts.next();
+        try {
+          const stream = channel.stream(path, call);
+          stream.send(message);
+          stream.end();
+          for await (const answer of stream) {
+            canRetry = false;
+            yield response.decode(answer);
+          }
+          return;
+        } catch (error) {
+          await attempts.fail(error, { canRetry });
+        }
+      }
+    } finally {
+      attempts.end();
+    }
+  }
+
+  /** Watches keys, and resumes after every transient failure. Throws `WatchCanceledError` if the server ends it. */
+  watch(request: MessageInit<WatchCreateRequest>, options: WatchOptions = {}): Watch {
+    return new Watch(this.#pool, request, options);
+  }
+
+  /**
+   * Renews a lease for as long as the iteration lasts. The iteration ends if the lease no longer exists. It throws
+   * DEADLINE_EXCEEDED if no renewal succeeds within the TTL.
+   */
+  keepAlive(id: bigint, { signal }: Pick<RequestOptions, 'signal'> = {}): AsyncGenerator<Renewal, void> {
+    return keepAlive(
+      (options) => this.call('LeaseKeepAlive', { id }, { ...options, failsFast: false }),
+      [signal, this.#pool.closed],
+    );
+  }
+
+  /** Returns a client with the same settings and only this endpoint. It is closed together with this client. */
+  at(endpoint: string): Client {
+    let child = this.#children.get(endpoint);
+    if (!child || child.#pool.closed.aborted) {
+      child = new Client({ ...this.#options, endpoints: [endpoint] });
+      this.#children.set(endpoint, child);
+    }
+    if (this.#pool.closed.aborted) void child.close();
+    return child;
+  }
+
+  /** Closes the connections. Open and later calls fail with CANCELLED. */
+  async close(): Promise<void> {
+    await Promise.all([this.#pool, ...this.#children.values()].map((each) => each.close()));
+  }
+
+  #start(method: MethodName, options: RequestOptions): Attempts {
+    return new Attempts(this.#pool, method, {
+      ...options,
+      failsFast: options.failsFast ?? this.#options.failsFast,
+    });
+  }
+}
+
+function encodeCall<M extends MethodName>(
+  method: M,
+  request: RequestOf<M>,
+): { path: string; message: Uint8Array; response: Message<ResponseOf<M>> } {
+  const row = API[method];
+  return {
+    path: row.path,
+    message: (row.request as Message<unknown>).encode(request as MessageInit<unknown>),
+    response: row.response as Message<unknown> as Message<ResponseOf<M>>,
+  };
+}

@@ -1,0 +1,208 @@
+/**
+ * The connections of a client, at most one for each endpoint. Calls stay on one endpoint until it fails, and then move
+ * to the next one.
+ */
+import { setMaxListeners } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { ioError } from '../bytes/io-error.ts';
+import { UsageError } from '../errors.ts';
+import { RpcError, STATUS } from '../rpc/status.ts';
+import { Channel, type ChannelOptions, parseEndpoint } from './channel.ts';
+import { UnsentError } from './client-stream.ts';
+import { logIn, type UserLogin } from './login.ts';
+import { classify } from './retry.ts';
+
+const KEEP_ALIVE = { intervalMs: 10_000, timeoutMs: 10_000 };
+/** Time after which the next endpoint is tried in parallel. */
+const HEAD_START_MS = 300;
+/** Deadline of a login. Calls share a login, so it cannot use the deadline of one of them. */
+const LOGIN_TIMEOUT_MS = 60_000;
+
+/** Connection settings and credentials. */
+export interface ConnectionOptions {
+  /** Time limit for one attempt to connect. Defaults to 5 s. */
+  dialTimeoutMs?: number | undefined;
+  /**
+   * Pings that detect a frozen server while calls are open. Both times default to 10 s. By default, etcd disconnects a
+   * client that pings more often than every 5 s.
+   */
+  keepAlive?: { intervalMs: number; timeoutMs: number } | undefined;
+  /** Paths of PEM files. */
+  caFile?: string | undefined;
+  certFile?: string | undefined;
+  keyFile?: string | undefined;
+  /** Skips verification of the server's certificate. */
+  skipsVerify?: boolean | undefined;
+  /** Credentials, if authentication is enabled. */
+  user?: UserLogin | undefined;
+  /** Size limit of a response in bytes. Defaults to 2 GiB. */
+  messageSizeMax?: number | undefined;
+}
+
+/** An open connection, with the token for its calls. */
+export interface Link {
+  endpoint: Endpoint;
+  channel: Channel;
+  metadata: Readonly<Record<string, string>>;
+}
+
+class Endpoint {
+  readonly name: string;
+  /** The link of the last login, unless its token was rejected. */
+  link: Link | undefined;
+  readonly #address: string;
+  readonly #settings: ChannelOptions;
+  readonly #user: UserLogin | undefined;
+  /** The newest channel is last. An older one stays open after a GOAWAY until its calls have ended. */
+  #channels: Channel[] = [];
+  #opening: Promise<Link> | undefined;
+
+  constructor(name: string, options: ConnectionOptions, settings: ChannelOptions) {
+    this.name = name;
+    this.#address = addressOf(name, options);
+    parseEndpoint(this.#address);
+    this.#settings = settings;
+    this.#user = options.user;
+  }
+
+  get openLink(): Link | undefined {
+    return this.link?.channel.isClosed ? undefined : this.link;
+  }
+
+  /** Connects and logs in as far as necessary. Concurrent callers share the work. */
+  async open(): Promise<Link> {
+    return this.openLink ?? (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
+  }
+
+  async #open(): Promise<Link> {
+    let channel = this.#channels.at(-1);
+    if (!channel || channel.isClosed) {
+      channel = await Channel.connect(this.#address, this.#settings);
+      this.#channels = [...this.#channels.filter(({ hasCalls }) => hasCalls), channel];
+    }
+    try {
+      const call = { signal: this.#settings.signal, timeoutMs: LOGIN_TIMEOUT_MS };
+      const metadata = this.#user ? await logIn(channel, this.#user, call) : {};
+      return (this.link = { endpoint: this, channel, metadata });
+    } catch (error) {
+      throw isTransient(error) ? new UnsentError(error.message, error) : error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#opening?.catch(() => {});
+    await Promise.all(this.#channels.map((channel) => channel.close()));
+  }
+}
+
+const isTransient = (error: unknown): error is RpcError =>
+  error instanceof RpcError &&
+  (error.status === STATUS.unavailable ||
+    error.status === STATUS.deadlineExceeded ||
+    classify(error) === 'learner');
+
+export class Pool {
+  readonly hasUser: boolean;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #closing = new AbortController();
+  #current: Endpoint;
+
+  /** Reads the TLS files and checks the endpoints, but does not connect. */
+  constructor(endpoints: readonly string[], options: ConnectionOptions) {
+    if (endpoints.length === 0) throw new UsageError('usage', 'a client needs at least one endpoint');
+    const { caFile, certFile, keyFile, skipsVerify, keepAlive = KEEP_ALIVE, messageSizeMax } = options;
+    const tls = { ca: read(caFile), cert: read(certFile), key: read(keyFile), isInsecure: skipsVerify };
+    const settings = {
+      timeoutMs: options.dialTimeoutMs,
+      signal: this.closed,
+      tls,
+      keepAlive,
+      messageSizeMax,
+    };
+    setMaxListeners(0, this.closed);
+    this.hasUser = options.user !== undefined;
+    this.#endpoints = endpoints.map((name) => new Endpoint(name, options, settings));
+    this.#current = this.#endpoints[0]!;
+  }
+
+  get size(): number {
+    return this.#endpoints.length;
+  }
+
+  /** Signal that aborts when the pool is closed. */
+  get closed(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /**
+   * Returns a link to the first endpoint that is ready, starting with the current one. Throws `UnsentError` if all of
+   * them fail, and the signal's reason if it aborts. `onFailure` receives the error of each endpoint.
+   */
+  async acquire(signal: AbortSignal, onFailure: (error: UnsentError) => void): Promise<Link> {
+    signal.throwIfAborted();
+    const link = this.#current.openLink ?? (await this.#race(signal, onFailure));
+    this.#current = link.endpoint;
+    return link;
+  }
+
+  async #race(signal: AbortSignal, onFailure: (error: UnsentError) => void): Promise<Link> {
+    const at = this.#endpoints.indexOf(this.#current);
+    const untried = [...this.#endpoints.slice(at), ...this.#endpoints.slice(0, at)];
+    const errors: UnsentError[] = [];
+    let timer: NodeJS.Timeout | undefined;
+    let abort!: () => void;
+    try {
+      return await new Promise<Link>((resolve, reject) => {
+        const fail = (error: Error): void => {
+          if (!(error instanceof UnsentError)) return reject(error);
+          onFailure(error);
+          if (errors.push(error) < this.size) tryNext();
+          else reject(new UnsentError(errors.map(({ message }) => message).join('; '), error));
+        };
+        const tryNext = (): void => {
+          clearTimeout(timer);
+          untried.shift()?.open().then(resolve, fail);
+          if (untried.length > 0) timer = setTimeout(tryNext, HEAD_START_MS);
+        };
+        abort = () => reject(signal.reason as Error);
+        signal.addEventListener('abort', abort);
+        tryNext();
+      });
+    } finally {
+      untried.length = 0;
+      clearTimeout(timer);
+      signal.removeEventListener('abort', abort);
+    }
+  }
+
+  /** Moves later calls away from the link's endpoint. Its open calls continue. */
+  avoid({ endpoint }: Link): void {
+    if (endpoint !== this.#current) return;
+    this.#current = this.#endpoints[(this.#endpoints.indexOf(endpoint) + 1) % this.size]!;
+  }
+
+  /** Makes the next call to the link's endpoint log in again, unless another call has already done so. */
+  dropToken(link: Link): void {
+    if (link.endpoint.link === link) link.endpoint.link = undefined;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.all(this.#endpoints.map((endpoint) => endpoint.close()));
+  }
+}
+
+/** Adds `https://` to an endpoint without a scheme if there are TLS settings. */
+function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: ConnectionOptions): string {
+  const isSecure = caFile !== undefined || certFile !== undefined || skipsVerify === true;
+  return /^[a-z]+:\/\/|^unixs?:/i.test(endpoint) || !isSecure ? endpoint : `https://${endpoint}`;
+}
+
+function read(path: string | undefined): string | undefined {
+  if (path === undefined) return undefined;
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw ioError(error, { operation: 'open', path });
+  }
+}

@@ -1,0 +1,48 @@
+/** Decides which failed calls are sent again. The rules are those of etcd v3.6 client/v3/retry.go. */
+import type { MethodName } from '../rpc/api.ts';
+import { RpcError, STATUS } from '../rpc/status.ts';
+import { UnsentError } from './client-stream.ts';
+
+/** Methods that are repeated even if a server may have run them. All others run at most once. */
+export const REPEATABLE: ReadonlySet<MethodName> = new Set<MethodName>([
+  'Range',
+  'RangeStream',
+  'Watch',
+  'LeaseGrant',
+  'LeaseRevoke',
+  'LeaseKeepAlive',
+  'LeaseTimeToLive',
+  'LeaseLeases',
+  'MemberList',
+  'Alarm',
+  'Status',
+  'Hash',
+  'HashKV',
+  'Snapshot',
+  'MoveLeader',
+  'UserGet',
+  'UserList',
+  'RoleGet',
+  'RoleList',
+]);
+
+/** Ends of the messages with which a server rejects a token. A watch receives them with a prefix. */
+const STALE_TOKEN = /etcdserver: (invalid auth token|user name is empty|revision of auth store is old)$/;
+const LEARNER = 'etcdserver: rpc not supported for learner';
+
+/**
+ * - `token`: the server rejected the token, and did not run the request.
+ * - `learner`: the member is a learner, and did not run the request.
+ * - `unsent`: no server has processed the request.
+ * - `unavailable`: the member or the connection failed. The request may have run.
+ * - `final`: another attempt would fail in the same way.
+ */
+export type Failure = 'token' | 'learner' | 'unsent' | 'unavailable' | 'final';
+
+export function classify(error: unknown): Failure {
+  if (!(error instanceof RpcError)) return 'final';
+  if (error instanceof UnsentError) return 'unsent';
+  if (STALE_TOKEN.test(error.message)) return 'token';
+  if (error.message === LEARNER) return 'learner';
+  return error.status === STATUS.unavailable ? 'unavailable' : 'final';
+}
