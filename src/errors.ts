@@ -171,6 +171,7 @@ export const CODES = {
   'kube.encrypted': 'the API server stored the object encrypted',
 
   'rpc.status': 'an API call failed with a gRPC status',
+  'ctl.failed': 'a client command failed, or rejected its input',
   'server.listen': 'the server cannot listen on an address',
   'backend.failed': 'an earlier write to the database failed, so the state on disk is unknown',
   'server.config': 'the server configuration is contradictory, or needs more than one member',

@@ -20,7 +20,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   client: ['bytes', 'format', 'rpc'],
   ops: ['bytes', 'format', 'store', 'check', 'input', 'client'],
   server: ['bytes', 'format', 'store', 'check', 'input', 'rpc'],
-  cli: ['bytes', 'format', 'store', 'check', 'input', 'ops', 'server'],
+  cli: ['bytes', 'format', 'store', 'check', 'input', 'rpc', 'client', 'ops', 'server'],
 };
 
 /** Folders or files that may import each package. */

@@ -40,6 +40,8 @@ interface Parts {
   /** Definitions that determine which flags exist and which take a value. */
   known: ReadonlyMap<string, Flag>;
   words: string[];
+  /** Number of words before `--`, if the line has it. */
+  dashAt?: number;
   flags: { name: string; value: string }[];
   pendingFlag?: string;
   /** Syntax errors. A string is the name of an unknown flag, whose hint depends on the command. */
@@ -116,14 +118,21 @@ function commandWords({ words }: Parts): string[] {
   return words[0] === 'help' ? words.slice(1) : words;
 }
 
-/** Separates words from flags. The long flags in `goFlags` are also accepted with one dash. */
-function split(
+function split(argv: readonly string[], commands: readonly Command[], goFlags?: readonly string[]): Parts {
+  return splitArguments(argv, [GLOBAL_FLAGS, ...commands.map(({ flags }) => flags)], goFlags);
+}
+
+/**
+ * Separates words from flags. The first definition of a flag in `tables` applies. The long flags in `goFlags` are also
+ * accepted with one dash.
+ */
+export function splitArguments(
   argv: readonly string[],
-  commands: readonly Command[],
+  tables: readonly Flags[],
   goFlags: readonly string[] = [],
 ): Parts {
-  const known = new Map<string, Flag>(Object.entries(GLOBAL_FLAGS));
-  for (const [name, flag] of commands.flatMap(({ flags }) => Object.entries(flags))) {
+  const known = new Map<string, Flag>();
+  for (const [name, flag] of tables.flatMap((flags) => Object.entries(flags))) {
     if (!known.has(name)) known.set(name, flag);
   }
   const parts: Parts = { known, words: [], flags: [], problems: [] };
@@ -131,6 +140,7 @@ function split(
   const next = (): string | undefined => argv[i++];
   for (let word = next(); word !== undefined; word = next()) {
     if (word === '--') {
+      parts.dashAt = parts.words.length;
       parts.words.push(...argv.slice(i));
       break;
     }
@@ -207,7 +217,7 @@ function addBoolean(name: string, given: string | undefined, parts: Parts): void
   }
 }
 
-function unknownFlag(word: string, accepted: Flags, parents: readonly string[]): UsageError {
+export function unknownFlag(word: string, accepted: Flags, parents: readonly string[]): UsageError {
   const names = Object.keys(accepted).filter((name) => !accepted[name]!.isHidden);
   return new UsageError('usage', `unknown flag: ${flagText(word)}`, {
     hint: choiceHint(similarNames(word, names).map(flagText), parents),
@@ -253,7 +263,11 @@ function similarCommands(word: string, program: string): string[] {
   return withNoun.length > 0 ? withNoun : similarNames(word, [...FIRST_WORDS, ...shortForms(program)]);
 }
 
-function unknownCommand(word: string, parents: readonly string[], choices: readonly string[]): UsageError {
+export function unknownCommand(
+  word: string,
+  parents: readonly string[],
+  choices: readonly string[],
+): UsageError {
   const message = `unknown command ${JSON.stringify(word)} for ${JSON.stringify(parents.join(' '))}`;
   return new UsageError('usage.command', message, { hint: choiceHint(choices, parents) });
 }

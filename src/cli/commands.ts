@@ -79,10 +79,14 @@ export const NOUNS: Readonly<Record<string, string>> = {
   snap: 'Inspect raft snapshots; also short for snapshot',
   upgrade: 'Check whether another etcd version can start from these files',
   db: 'Inspect a database file: pages, buckets, keys',
+  ctl: 'Use a running cluster, with the commands of etcdctl',
 };
 
-/** First words of all commands, in the order of the table. */
-export const FIRST_WORDS: readonly string[] = [...new Set(COMMAND_NAMES.map((name) => name.split(' ')[0]!))];
+/** First words of all commands, in the order of the table. `ctl` has its own table in `ctl/table.ts`. */
+export const FIRST_WORDS: readonly string[] = [
+  ...new Set(COMMAND_NAMES.map((name) => name.split(' ')[0]!)),
+  'ctl',
+];
 
 /** Verbs of `snapshot` that work without the noun. etcdutl does not have these short forms. */
 export function shortForms(program: string): string[] {

@@ -8,7 +8,15 @@ import { GLOBAL_FLAGS } from './shared-flags.ts';
 
 const HELP_WIDTH = 100;
 
-function bareParser(): Argv {
+/** The parts of a command that its help shows. */
+export type DescribedCommand = Pick<
+  Command,
+  'name' | 'summary' | 'detail' | 'flags' | 'required' | 'examples'
+> & {
+  operands: { usage: string };
+};
+
+export function bareParser(): Argv {
   return yargs([])
     .detectLocale(false)
     .exitProcess(false)
@@ -35,10 +43,11 @@ const ARCHIVE_NOTE =
  * Returns whether the command's first operand is an input path, in which case its help gets the note on archives.
  * Commands that accept `-` for stdin are excluded, because their help has its own text about archives.
  */
-const hasInputPath = ({ operands }: Command): boolean => /^<(?:file|dir|before)(?!\|-)/.test(operands.usage);
+const hasInputPath = ({ operands }: DescribedCommand): boolean =>
+  /^<(?:file|dir|before)(?!\|-)/.test(operands.usage);
 
 /** Returns the first paragraphs of a command's help: the usage line, the summary and the details. */
-export function helpParagraphs(command: Command, program: string): string[] {
+export function helpParagraphs(command: DescribedCommand, program: string): string[] {
   const usage = [program, command.name, command.operands.usage, '[flags]'].filter((part) => part !== '');
   return [
     usage.join(' '),
@@ -48,7 +57,7 @@ export function helpParagraphs(command: Command, program: string): string[] {
   ].filter((text) => text !== undefined);
 }
 
-function describeCommand(help: Argv, command: Command, program: string): void {
+export function describeCommand(help: Argv, command: DescribedCommand, program: string): void {
   help.usage(helpParagraphs(command, program).join('\n\n'));
   describeFlags(help, command.flags, 'Flags:');
   for (const name of command.required ?? []) help.demandOption(name);
@@ -66,7 +75,7 @@ async function describeGroup(help: Argv, noun: string | undefined, program: stri
 }
 
 /** Formats examples by hand, because yargs would wrap long command lines. */
-function exampleText(commands: readonly Command[], program: string): string {
+export function exampleText(commands: readonly DescribedCommand[], program: string): string {
   const examples = commands.flatMap(({ examples }) =>
     commands.length > 1 ? examples.slice(0, 1) : examples,
   );
@@ -75,7 +84,7 @@ function exampleText(commands: readonly Command[], program: string): string {
   );
 }
 
-function describeFlags(help: Argv, flags: Flags, group: string): void {
+export function describeFlags(help: Argv, flags: Flags, group: string): void {
   for (const [name, flag] of Object.entries(flags)) {
     if (flag.isHidden) continue;
     const words = flag.words ? `: ${flag.words.join(', ')}` : '';

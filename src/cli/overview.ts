@@ -11,14 +11,14 @@ Recover      restore           Restore a backup to the data directories of a new
 Check        verify, status    Verify backups and data directories, or summarize one
              compare, hashkv   Find the correct member when members disagree
              drill             Rehearse a recovery in a separate directory
-Look inside  report            Write one HTML file with the verdict, the space and the writes
-             kv, k8s           Read keys and Kubernetes objects at any retained revision
-             diff, du          Compare two backups, or show disk usage
+Look inside  report, du        Write an HTML report on verdict, space and writes, or show disk usage
+             kv, k8s, diff     Read keys and Kubernetes objects at any revision, or compare backups
              db, wal, snap     Inspect pages, WAL entries and raft snapshots
              member, auth, lease, alarm, meta
 Upgrade      upgrade, check    Check whether another etcd version can start, or find v2 data
              migrate, convert  Change the etcd version or the storage engine of a stopped member
 Serve        serve             Serve etcd's v3 API from a data directory or a read-only backup
+             ctl               Use a running cluster as with etcdctl: put, get, watch, member, ...
 
 Examples:
   etcdkit verify backup.db                                    # is the backup good?

@@ -1,4 +1,5 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
+import type { Readable } from 'node:stream';
 import { ToolError, UsageError } from '../errors.ts';
 import { type CommandLine, hasDebugFlag, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { CommandCall, Command } from './command.ts';
@@ -14,6 +15,8 @@ export interface Invocation {
   /** Path the program was started by. */
   programPath: string;
   environment: Readonly<Record<string, string | undefined>>;
+  /** Input of `ctl`. Defaults to the standard input of the process. */
+  stdin?: Readable | undefined;
 }
 
 /** Runs the command and returns its exit code. Never throws. */
@@ -23,7 +26,9 @@ export async function run(invocation: Invocation): Promise<number> {
   try {
     const { argv, programPath, environment } = invocation;
     const surroundings = { programPath, variable: environment[COMPAT_VARIABLE] };
+    if (/(?:^|[/\\])etcdctl(?:\.[cm]?js)?$/.test(programPath)) return await runAsCtl(invocation, 'etcdctl');
     const request = readCompletionRequest(argv);
+    if (argv[request ? 2 : 0] === 'ctl') return await runAsCtl(invocation, 'etcdkit ctl');
     if (request) {
       const { printCompletions } = await import('./completion/candidates.ts');
       await printCompletions(request, chooseStyle(surroundings).program, (argv) =>
@@ -33,6 +38,7 @@ export async function run(invocation: Invocation): Promise<number> {
     }
     // Prefixes expand differently under --compat, so the line is read again once the style is known.
     const native = await readCommandLine(argv, 'etcdkit');
+    if (native.path[0] === 'ctl') return await runAsCtl(invocation, 'etcdkit ctl');
     style = chooseStyle({ ...surroundings, flag: native.given.get('compat') });
     line = style.compat ? await readCommandLine(argv, style.program) : native;
     return await runCommand(withOperandAsFlag(line), style, environment);
@@ -43,6 +49,13 @@ export async function run(invocation: Invocation): Promise<number> {
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return codeOf(endingOf(error), style, { command: line?.command, error });
   }
+}
+
+/** Passes the command line to `ctl`, without the word that selected it. */
+async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ctl'): Promise<number> {
+  const at = program === 'etcdctl' ? -1 : invocation.argv.findIndex((word) => /^ctl?$/.test(word));
+  const { runCtl } = await import('./ctl/run.ts');
+  return runCtl({ ...invocation, argv: invocation.argv.filter((_, index) => index !== at) }, program);
 }
 
 /** Rewrites an operand that stands for a flag, as in `snapshot save FILE`, as that flag. */

@@ -111,6 +111,12 @@ export class Client {
     );
   }
 
+  /** Connects and logs in now, instead of at the first call. */
+  async connect(options: RequestOptions = {}): Promise<void> {
+    const attempts = this.#start('Authenticate', options);
+    await attempts.next().finally(() => attempts.end());
+  }
+
   /** Returns a client with the same settings and only this endpoint. It is closed together with this client. */
   at(endpoint: string): Client {
     let child = this.#children.get(endpoint);

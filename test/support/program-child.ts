@@ -1,6 +1,7 @@
 /** Runs the program repeatedly in one process for `program-runs.ts`, to avoid the startup cost. */
 import { randomUUID } from 'node:crypto';
 import { once, setMaxListeners } from 'node:events';
+import { Readable } from 'node:stream';
 import { run } from '../../src/cli/run.ts';
 
 // Each run adds its own signal listeners.
@@ -15,6 +16,9 @@ export interface Asked {
   programPath?: string | undefined;
   /** If set, the bundle runs instead of the compiled sources, with these variables. */
   environment?: Record<string, string> | undefined;
+  /** Variables and input, as `latin1`, for the compiled sources. Only `ctl` reads this input. */
+  variables?: Record<string, string> | undefined;
+  input?: string | undefined;
 }
 
 const BUNDLE = new URL('../../bundle/main.js', import.meta.url);
@@ -32,14 +36,22 @@ async function runBundle(argv: readonly string[], environment: Record<string, st
   return Number(process.exitCode);
 }
 
-process.on('message', ({ argv, directory, programPath = 'etcdkit', environment }: Asked) => {
-  if (directory !== undefined) process.chdir(directory);
-  const began = performance.now();
-  const running = environment
-    ? runBundle([programPath, ...argv], environment)
-    : run({ argv, programPath, environment: {} });
-  void running.then((exitCode) => {
-    process.send!({ exitCode, tookMs: performance.now() - began });
-  });
-});
+process.on(
+  'message',
+  ({ argv, directory, programPath = 'etcdkit', environment, variables = {}, input = '' }: Asked) => {
+    if (directory !== undefined) process.chdir(directory);
+    const began = performance.now();
+    const running = environment
+      ? runBundle([programPath, ...argv], environment)
+      : run({
+          argv,
+          programPath,
+          environment: variables,
+          stdin: Readable.from([Buffer.from(input, 'latin1')]),
+        });
+    void running.then((exitCode) => {
+      process.send!({ exitCode, tookMs: performance.now() - began });
+    });
+  },
+);
 process.send!('ready');

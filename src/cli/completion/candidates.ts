@@ -50,7 +50,7 @@ export async function printCompletions(
   );
 }
 
-function flagCandidates(flags: Flags): Candidate[] {
+export function flagCandidates(flags: Flags): Candidate[] {
   return Object.entries(flags).flatMap(([name, { short, text, isHidden }]): Candidate[] => {
     if (isHidden) return [];
     const spellings = short ? [flagText(name), `-${short}`] : [flagText(name)];
@@ -58,7 +58,7 @@ function flagCandidates(flags: Flags): Candidate[] {
   });
 }
 
-function printWords(candidates: readonly Candidate[], current: string): void {
+export function printWords(candidates: readonly Candidate[], current: string): void {
   const lines = candidates
     .filter(([word]) => word.startsWith(current))
     .map((parts) => `${parts.join('\t')}\n`);

@@ -22,15 +22,15 @@ type Opener = (
   call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
 ) => AnswerSink;
 
-export const ANSWER_PRINTERS: Record<Format, Opener> = {
-  simple: ({ isCountOnly, ...options }) => ({
+export const ANSWER_PRINTERS = {
+  simple: ({ isCountOnly, ...options }): AnswerSink => ({
     begin: () => {},
     add: (found) => writeSimpleKey(found, options),
     // Differs from etcdctl, which accepts `--count-only` only with the `fields` format.
     end: ({ count }) => void (isCountOnly && writeSoon(`${count}\n`)),
   }),
 
-  json: () => {
+  json: (_): AnswerSink => {
     let before = ',"kvs":[';
     return {
       begin: (header) => void writeSoon(`{"header":${jsonHeader(header)}`),
@@ -56,7 +56,7 @@ export const ANSWER_PRINTERS: Record<Format, Opener> = {
     end: ({ count }) => void (isCountOnly && writeSoon(`{"count":${count}}\n`)),
   }),
 
-  fields: ({ isHex }) => ({
+  fields: ({ isHex }): AnswerSink => ({
     begin: (header) => void writeSoon(headerFields(header, { isHex })),
     add: (found) => writeKeyFields(found, { isHex }),
     end: ({ more, count }) => void writeSoon(`"More" : ${more}\n"Count" : ${count}\n`),
@@ -73,16 +73,18 @@ export const ANSWER_PRINTERS: Record<Format, Opener> = {
       },
     };
   },
-};
+} satisfies Record<Format, Opener>;
 
 function jsonHeader({ clusterId, memberId, revision, raftTerm }: ResponseHeader): string {
   return encodeJson({ cluster_id: clusterId, member_id: memberId, revision, raft_term: raftTerm });
 }
 
-function headerFields(header: ResponseHeader, { isHex }: HexOption): string {
+/** Formats a response header in the `fields` format. */
+export function headerFields(header: ResponseHeader, { isHex }: HexOption): string {
   const { clusterId, memberId, revision, raftTerm } = header;
   const shown = (id: bigint): string => id.toString(isHex ? 16 : 10);
-  return `"ClusterID" : ${shown(clusterId)}\n"MemberID" : ${shown(memberId)}\n"Revision" : ${revision}\n"RaftTerm" : ${raftTerm}\n`;
+  const revisionLine = revision > 0 ? `"Revision" : ${revision}\n` : '';
+  return `"ClusterID" : ${shown(clusterId)}\n"MemberID" : ${shown(memberId)}\n${revisionLine}"RaftTerm" : ${raftTerm}\n`;
 }
 
 /** Length of the value preview in a table. */

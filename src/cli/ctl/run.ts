@@ -1,0 +1,136 @@
+/** Runs `ctl` once: reads the command line and the variables, runs the command, and returns etcdctl's exit code. */
+import type { Client } from '../../client/client.ts';
+import { ToolError, UsageError } from '../../errors.ts';
+import type { Message } from '../../format/proto/field.ts';
+import { API } from '../../rpc/api.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
+import { readCompletionRequest } from '../argv.ts';
+import { describeError, endingOf, EXIT_CODES } from '../exit.ts';
+import { flagText } from '../flags.ts';
+import { endOutput, writeError, writeOut } from '../output.ts';
+import type { Invocation } from '../run.ts';
+import { styleOf } from '../style.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
+import { openClient } from './connect.ts';
+import { Display } from './display.ts';
+import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
+import { CTL_FLAGS, ctlVariable, variablesAsFlags } from './global-flags.ts';
+import { ctlHelpText, printCtlCompletions } from './help.ts';
+import { checkCtlOperands, type CtlArguments, findCtlCommand, readCtlArguments } from './line.ts';
+import { CtlInput } from './stdin.ts';
+import { CTL_COMMANDS } from './table.ts';
+
+const REQUEST_SIZE_MAX = 2 << 20;
+
+type Arguments = CtlArguments<typeof CTL_FLAGS>;
+
+/** Runs the command and returns its exit code. Never throws. */
+export async function runCtl(invocation: Invocation, program: string): Promise<number> {
+  const { argv, environment } = invocation;
+  let isDebug = false;
+  try {
+    const request = readCompletionRequest(argv);
+    if (request) {
+      printCtlCompletions(request);
+      return CTL_EXIT.good;
+    }
+    const line = findCtlCommand(argv, CTL_COMMANDS, program);
+    const { command, problem } = line;
+    if (problem) throw problem;
+    if (!command || line.wantsHelp) {
+      writeOut(await ctlHelpText(line, program));
+      return CTL_EXIT.good;
+    }
+    const read = (words: readonly string[]): Arguments =>
+      readCtlArguments(words, { ...CTL_FLAGS, ...command.flags }, line.path.length);
+    const args = read([...variablesAsFlags(environment, read(argv).given), ...argv]);
+    isDebug = args.flags.debug;
+    if (isDebug) printSettings(args);
+    checkCtlOperands(command.operands, args.operands);
+    return (await runWithClient(command, args, invocation, program)) ?? CTL_EXIT.good;
+  } catch (error) {
+    writeError(describeError(reworded(error), styleOf(undefined), isDebug));
+    if (error instanceof UsageError && !error.hint)
+      writeError(`  hint: run ${program} ${flagText('help')}\n`);
+    if (error instanceof CtlError) return error.exitCode;
+    return endingOf(error) === 'interrupted' ? EXIT_CODES.interrupted : CTL_EXIT.failed;
+  }
+}
+
+async function runWithClient(
+  command: CtlCommand,
+  args: Arguments,
+  { environment, stdin: stream }: Invocation,
+  program: string,
+): Promise<number | void> {
+  const { flags } = args;
+  const stdin = new CtlInput(stream);
+  const display = new Display(flags);
+  let opening: Promise<Client> | undefined;
+  const call: CtlCall = {
+    ...args,
+    program,
+    environment,
+    stdin,
+    display,
+    client() {
+      // An unknown format must fail before any request is sent.
+      void display.format;
+      return (opening ??= openClient(flags, stdin));
+    },
+    async request(method, request, options) {
+      const client = await call.client();
+      checkSize(
+        (API[method].request as Message<object>).encode(request as object).length,
+        flags['max-request-bytes'],
+      );
+      return client.call(method, request, options);
+    },
+    async context() {
+      const { makeContext } = await import('../context.ts');
+      const logFlags = { 'log-level': flags.debug ? 'debug' : undefined, 'log-format': 'console' } as const;
+      return makeContext({
+        flags: logFlags,
+        style: styleOf(undefined),
+        caller: `ctl/${command.name.replace(' ', '/')}`,
+      });
+    },
+  };
+  try {
+    const exitCode = await command.run(call);
+    endOutput();
+    return exitCode;
+  } finally {
+    stdin.close();
+    await (await opening?.catch(() => undefined))?.close();
+  }
+}
+
+function checkSize(size: number, limit: number): void {
+  const sizeMax = limit > 0 ? limit : REQUEST_SIZE_MAX;
+  if (size > sizeMax)
+    throw new RpcError(
+      STATUS.resourceExhausted,
+      `trying to send message larger than max (${size} vs. ${sizeMax})`,
+    );
+}
+
+/** Returns the error with etcdctl's message. The reason for a missed deadline becomes its hint. */
+function reworded(error: unknown): unknown {
+  if (!(error instanceof ToolError)) return error;
+  const { code, cause, upstream } = error;
+  const isLate = error.message === 'context deadline exceeded' && cause instanceof Error;
+  const hint = error.hint ?? (isLate ? `the last attempt failed: ${cause.message}` : undefined);
+  return new ToolError(code, upstream ?? ctlErrorText(error), { cause, ...(hint ? { hint } : {}) });
+}
+
+/** Prints the global settings as variables, without passwords. */
+function printSettings({ flags, given }: Arguments): void {
+  for (const [name, flag] of Object.entries(CTL_FLAGS)) {
+    let value = given.get(name) ?? ('default' in flag ? flag.default : '');
+    if (name === 'endpoints') value = flags.endpoints.join();
+    if (name === 'password' || name === 'user')
+      value = value.replace(name === 'user' ? /(?<=:).+/s : /.+/s, '***');
+    if (name !== 'help') writeError(`${ctlVariable(name)}=${value}\n`);
+  }
+}
