@@ -40,3 +40,10 @@ export {
   type EditTarget,
 } from './ops/maintenance/edit.ts';
 export type { Until } from './check/until.ts';
+export { Client, type ClientOptions } from './client/client.ts';
+export type { RequestOptions } from './client/attempts.ts';
+export { type Watch, WatchCanceledError, type ClientWatchOptions } from './client/watch.ts';
+export { decodeEvent, decodeKeyValue, prefixRange } from './client/kv.ts';
+export { EVENT_TYPE, type Event, type KeyValue } from './format/proto/mvccpb.ts';
+export type { RequestOf, ResponseOf, StreamMethod, UnaryMethod } from './rpc/api.ts';
+export { RpcError, STATUS } from './rpc/status.ts';

@@ -4,21 +4,30 @@ import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import { type FlagValues, flagText } from './flags.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';
 
-/** Returns the connection options, or undefined if no endpoint is set. Flags override variables. */
+/** Like `askedCluster`, for commands that need one particular member. */
 export function askedServer(
+  flags: FlagValues<typeof CONNECTION_FLAGS>,
+  environment: Readonly<Record<string, string | undefined>>,
+): EndpointOptions | undefined {
+  const server = askedCluster(flags, environment);
+  if (!server?.fallbacks) return server;
+  const endpoints = [server.endpoint, ...server.fallbacks].join(' ');
+  const text = `snapshot must be requested to one selected node, not multiple [${endpoints}]`;
+  throw new UsageError('usage.arguments', text);
+}
+
+/** Returns the connection options, or undefined if no endpoint is set. Flags override variables. */
+export function askedCluster(
   flags: FlagValues<typeof CONNECTION_FLAGS>,
   environment: Readonly<Record<string, string | undefined>>,
 ): EndpointOptions | undefined {
   const variable = (name: string): string | undefined => environment[`ETCDCTL_${name}`] || undefined;
   const endpoints = flags.endpoints.length > 0 ? flags.endpoints : (variable('ENDPOINTS')?.split(',') ?? []);
-  const [endpoint] = endpoints;
+  const [endpoint, ...fallbacks] = endpoints;
   if (endpoint === undefined) return undefined;
-  if (endpoints.length > 1) {
-    const text = `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`;
-    throw new UsageError('usage.arguments', text);
-  }
   return {
     endpoint,
+    ...(fallbacks.length > 0 ? { fallbacks } : {}),
     dialTimeoutMs: flags['dial-timeout'],
     caFile: flags.cacert ?? variable('CACERT'),
     certFile: flags.cert ?? variable('CERT'),
@@ -26,17 +35,6 @@ export function askedServer(
     user: userOf(flags.user ?? variable('USER'), flags.password ?? variable('PASSWORD')),
     skipsVerify: flags['insecure-skip-tls-verify'] || variable('INSECURE_SKIP_TLS_VERIFY') === 'true',
   };
-}
-
-/** Like `askedServer`, for commands that work with any member. Takes the first of several endpoints. */
-export function firstAskedServer(
-  flags: FlagValues<typeof CONNECTION_FLAGS>,
-  environment: Readonly<Record<string, string | undefined>>,
-): EndpointOptions | undefined {
-  return askedServer(
-    { ...flags, endpoints: flags.endpoints.slice(0, 1) },
-    { ...environment, ETCDCTL_ENDPOINTS: environment['ETCDCTL_ENDPOINTS']?.split(',')[0] },
-  );
 }
 
 /** Returns the credentials. As in etcdctl, the password is given separately or as part of `name:password`. */

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MethodName } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
-import { type CallOptions, TIMER_MS_MAX } from './client-stream.ts';
+import { type CallOptions, TIMER_MS_MAX, UnsentError } from './client-stream.ts';
 import type { Link, Pool } from './pool.ts';
 import { classify, REPEATABLE } from './retry.ts';
 
@@ -23,6 +23,8 @@ export interface RequestOptions {
   requiresLeader?: boolean | undefined;
   /** Fails after one attempt for each endpoint, instead of retrying until the deadline. */
   failsFast?: boolean | undefined;
+  /** Receives the error of each failed attempt, whether or not another one follows. */
+  onFailure?: ((error: unknown) => void) | undefined;
 }
 
 export class Attempts {
@@ -65,10 +67,10 @@ export class Attempts {
     const { signal } = this.#over;
     while (!this.#link) {
       try {
-        this.#link = await this.#pool.acquire(signal, (error) => (this.#lastError = error));
+        this.#link = await this.#pool.acquire(signal, (error) => this.#note(error));
       } catch (error) {
         signal.throwIfAborted();
-        if (classify(error) !== 'unsent' || this.#options.failsFast) throw error;
+        if (!(error instanceof UnsentError) || this.#options.failsFast) throw error;
         this.#failureCount += this.#pool.size;
         await this.#pause();
       }
@@ -87,9 +89,9 @@ export class Attempts {
     if (isExpiry(error) && performance.now() + EXPIRY_SLACK_MS >= (this.#deadlineMs ?? Infinity))
       this.#expire();
     this.#over.signal.throwIfAborted();
-    const [pool, link, failure] = [this.#pool, this.#link!, classify(error)];
+    const [pool, link, failure] = [this.#pool, this.#link!, classify(this.#method, error)];
     this.#link = undefined;
-    this.#lastError = error;
+    this.#note(error);
     if (failure === 'token') {
       pool.dropToken(link);
       if (canRetry && pool.hasUser && ++this.#loginCount <= LOGINS_MAX) return;
@@ -104,6 +106,11 @@ export class Attempts {
     if (++this.#failureCount < pool.size) return;
     if (this.#options.failsFast) throw error;
     await this.#pause();
+  }
+
+  #note(error: unknown): void {
+    this.#lastError = error;
+    this.#options.onFailure?.(error);
   }
 
   /** Records that a stream works, so that its next failure is retried without a pause. */

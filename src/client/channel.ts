@@ -14,6 +14,8 @@ const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
 const SESSION_MEMORY_MB = 1024;
 const CONNECT_TIMEOUT_MS = 5000;
+/** Time for the last frames to leave after the channel is closed. */
+const LINGER_MS = 200;
 const MESSAGE_SIZE_MAX = 2 ** 31 - 1;
 
 /** TLS settings. Certificates and keys are PEM text. */
@@ -49,6 +51,7 @@ interface Target {
 export class Channel {
   readonly endpoint: string;
   readonly #session: ClientHttp2Session;
+  readonly #socket: Socket;
   readonly #options: ChannelOptions;
   readonly #scheme: string;
   #loss: string | undefined;
@@ -56,11 +59,18 @@ export class Channel {
   #lastStreamId: number | undefined;
   #openCalls = 0;
 
-  private constructor(endpoint: string, session: ClientHttp2Session, options: ChannelOptions) {
+  private constructor(
+    endpoint: string,
+    session: ClientHttp2Session,
+    socket: Socket,
+    options: ChannelOptions,
+  ) {
+    this.#socket = socket;
     this.endpoint = endpoint;
     this.#session = session;
     this.#options = options;
     this.#scheme = parseEndpoint(endpoint).isSecure ? 'https' : 'http';
+    socket.once('finish', () => this.#releaseSocket());
     session.on('error', (error: Error) => {
       this.#loss ??= `lost the connection to ${endpoint}: ${error.message}`;
     });
@@ -90,7 +100,7 @@ export class Channel {
       session.destroy(error);
       socket.destroy();
     });
-    const channel = new Channel(endpoint, session, options);
+    const channel = new Channel(endpoint, session, socket, options);
     channel.#keepAlive();
     let timer: NodeJS.Timeout | undefined;
     let abort: (() => void) | undefined;
@@ -110,6 +120,7 @@ export class Channel {
       return channel;
     } catch (error) {
       session.destroy();
+      socket.destroy();
       throw error;
     } finally {
       clearTimeout(timer);
@@ -122,15 +133,16 @@ export class Channel {
     const stream = this.stream(path, options);
     stream.send(message);
     stream.end();
-    const reply = await stream.receive();
-    // Keep reading, because the status arrives after the reply. If the status is an error, the reply is discarded.
-    const more = reply && (await stream.receive());
-    if (!reply) throw new RpcError(STATUS.internal, `${path} returned OK without a message`);
-    if (more) {
+    try {
+      const reply = await stream.receive();
+      if (!reply) throw new RpcError(STATUS.internal, `${path} returned OK without a message`);
+      // Keep reading, because the status arrives after the reply. If the status is an error, the reply is discarded.
+      if (await stream.receive())
+        throw new RpcError(STATUS.internal, `${path} returned more than one message`);
+      return reply;
+    } finally {
       stream.cancel();
-      throw new RpcError(STATUS.internal, `${path} returned more than one message`);
     }
-    return reply;
   }
 
   /** Starts a bidirectional streaming call. */
@@ -172,7 +184,7 @@ export class Channel {
       if (this.#openCalls === 0 || death || session.destroyed) return;
       death = setTimeout(() => {
         this.#loss ??= `${this.endpoint} did not answer a ping within ${timeoutMs} ms`;
-        session.destroy();
+        this.#destroy();
       }, timeoutMs);
       session.ping(() => {
         clearTimeout(death);
@@ -200,11 +212,21 @@ export class Channel {
 
   /** Aborts open calls and resolves when the connection is closed. */
   async close(): Promise<void> {
-    if (this.#session.destroyed) return;
+    if (this.#session.destroyed) return this.#releaseSocket();
     await new Promise<void>((resolve) => {
       this.#session.once('close', resolve);
-      this.#session.destroy();
+      this.#destroy();
     });
+  }
+
+  #destroy(): void {
+    this.#session.destroy();
+    this.#releaseSocket();
+  }
+
+  /** Destroys the socket soon. A frozen server would neither read the rest of the data nor close its side. */
+  #releaseSocket(): void {
+    setTimeout(() => this.#socket.destroy(), LINGER_MS).unref();
   }
 }
 

@@ -107,7 +107,7 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
 
   /** Cancels the call if it is still open. `receive` then throws CANCELLED. */
   cancel(): void {
-    this.#cut(new RpcError(STATUS.cancelled, 'context canceled'));
+    if (!this.#isOver) this.#cut(new RpcError(STATUS.cancelled, 'context canceled'));
   }
 
   #cut(reason: RpcError): void {

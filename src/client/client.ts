@@ -12,7 +12,7 @@ import {
 import { Attempts, type RequestOptions } from './attempts.ts';
 import { keepAlive, type Renewal } from './keep-alive.ts';
 import { type ConnectionOptions, Pool } from './pool.ts';
-import { Watch, type WatchOptions } from './watch.ts';
+import { Watch, type ClientWatchOptions } from './watch.ts';
 
 export interface ClientOptions extends ConnectionOptions {
   /**
@@ -96,7 +96,7 @@ export class Client {
   }
 
   /** Watches keys, and resumes after every transient failure. Throws `WatchCanceledError` if the server ends it. */
-  watch(request: MessageInit<WatchCreateRequest>, options: WatchOptions = {}): Watch {
+  watch(request: MessageInit<WatchCreateRequest>, options: ClientWatchOptions = {}): Watch {
     return new Watch(this.#pool, request, options);
   }
 

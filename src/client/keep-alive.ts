@@ -5,7 +5,7 @@ import { RpcError, STATUS } from '../rpc/status.ts';
 import type { RequestOptions } from './attempts.ts';
 import { TIMER_MS_MAX } from './client-stream.ts';
 
-/** The TTL that is assumed until the first response tells the real one. */
+/** The TTL that is assumed until the first response. */
 const FIRST_TTL_MS = 6000;
 const RENEWALS_PER_TTL = 3;
 

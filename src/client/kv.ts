@@ -1,19 +1,20 @@
 /** Calls of the KV and Lease services, with decoded responses. */
+import { prefixEnd } from '../bytes/order.ts';
 import { ToolError } from '../errors.ts';
-import type { MessageInit } from '../format/proto/field.ts';
-import { type TxnResponse, txnResponse } from '../format/proto/kvpb.ts';
-import {
-  leaseGrantResponse,
-  leaseTimeToLiveRequest,
-  leaseTimeToLiveResponse,
-} from '../format/proto/lease-service.ts';
-import { type KeyValue, keyValue } from '../format/proto/mvccpb.ts';
-import { leaseGrantRequest, type TxnRequest, txnRequest } from '../format/proto/rpcpb.ts';
-import type { Session } from './session.ts';
+import { type Event, event, type KeyValue, keyValue } from '../format/proto/mvccpb.ts';
+import type { Client } from './client.ts';
 
-/** Runs a transaction. Throws `rpc.status`. */
-export async function sendTxn(session: Session, request: MessageInit<TxnRequest>): Promise<TxnResponse> {
-  return txnResponse.decode(await session.unary('/etcdserverpb.KV/Txn', txnRequest.encode(request)));
+/** Decodes an item of `kvs` or `prevKvs`. Responses leave these encoded. */
+export const decodeKeyValue = (bytes: Uint8Array): KeyValue => keyValue.decode(bytes);
+
+/** Decodes an item of a watch response's `events`. */
+export const decodeEvent = (bytes: Uint8Array): Event => event.decode(bytes);
+
+/** Returns the fields of a request that select all keys with a prefix. The empty prefix selects every key. */
+export function prefixRange(prefix: string | Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } {
+  const key = Buffer.from(prefix);
+  const orZero = (bytes: Uint8Array): Uint8Array => (bytes.length > 0 ? bytes : Uint8Array.of(0));
+  return { key: orZero(key), rangeEnd: orZero(prefixEnd(key)) };
 }
 
 /**
@@ -21,11 +22,11 @@ export async function sendTxn(session: Session, request: MessageInit<TxnRequest>
  * the key is absent.
  */
 export async function readKeys(
-  session: Session,
+  client: Client,
   keys: readonly Uint8Array[],
   revision = 0,
 ): Promise<{ found: Array<KeyValue | undefined>; revision: number; clusterId: bigint }> {
-  const { header, responses } = await sendTxn(session, {
+  const { header, responses } = await client.call('Txn', {
     success: keys.map((key) => ({ requestRange: { key, revision: BigInt(revision) } })),
   });
   const found = responses
@@ -35,18 +36,13 @@ export async function readKeys(
 }
 
 /** Grants a lease, and returns the id that the server chose. */
-export async function grantLease(session: Session, ttlSeconds: number): Promise<bigint> {
-  const request = leaseGrantRequest.encode({ ttl: BigInt(ttlSeconds) });
-  return leaseGrantResponse.decode(await session.unary('/etcdserverpb.Lease/LeaseGrant', request)).id;
+export async function grantLease(client: Client, ttlSeconds: number): Promise<bigint> {
+  return (await client.call('LeaseGrant', { ttl: BigInt(ttlSeconds) })).id;
 }
 
 /** Returns whether the lease still exists. */
-export async function hasLease(session: Session, id: bigint): Promise<boolean> {
-  const answer = await session.unary(
-    '/etcdserverpb.Lease/LeaseTimeToLive',
-    leaseTimeToLiveRequest.encode({ id }),
-  );
-  return leaseTimeToLiveResponse.decode(answer).grantedTtl > 0n;
+export async function hasLease(client: Client, id: bigint): Promise<boolean> {
+  return (await client.call('LeaseTimeToLive', { id })).grantedTtl > 0n;
 }
 
 const TOO_LARGE = /too many operations|request is too large|message larger than max/;

@@ -95,11 +95,10 @@ class Endpoint {
   }
 }
 
+/** Returns whether a failed login could succeed later or at another member. */
 const isTransient = (error: unknown): error is RpcError =>
   error instanceof RpcError &&
-  (error.status === STATUS.unavailable ||
-    error.status === STATUS.deadlineExceeded ||
-    classify(error) === 'learner');
+  (error.status === STATUS.deadlineExceeded || classify('Authenticate', error) !== 'final');
 
 export class Pool {
   readonly hasUser: boolean;
@@ -150,18 +149,20 @@ export class Pool {
     const untried = [...this.#endpoints.slice(at), ...this.#endpoints.slice(0, at)];
     const errors: UnsentError[] = [];
     let timer: NodeJS.Timeout | undefined;
+    let isOver = false;
     let abort!: () => void;
     try {
       return await new Promise<Link>((resolve, reject) => {
         const fail = (error: Error): void => {
-          if (!(error instanceof UnsentError)) return reject(error);
+          if (isOver) return;
+          if (!(error instanceof UnsentError)) throw error;
           onFailure(error);
           if (errors.push(error) < this.size) tryNext();
           else reject(new UnsentError(errors.map(({ message }) => message).join('; '), error));
         };
         const tryNext = (): void => {
           clearTimeout(timer);
-          untried.shift()?.open().then(resolve, fail);
+          untried.shift()?.open().then(resolve, fail).catch(reject);
           if (untried.length > 0) timer = setTimeout(tryNext, HEAD_START_MS);
         };
         abort = () => reject(signal.reason as Error);
@@ -169,7 +170,7 @@ export class Pool {
         tryNext();
       });
     } finally {
-      untried.length = 0;
+      isOver = true;
       clearTimeout(timer);
       signal.removeEventListener('abort', abort);
     }

@@ -26,6 +26,12 @@ export const REPEATABLE: ReadonlySet<MethodName> = new Set<MethodName>([
   'RoleList',
 ]);
 
+/**
+ * Methods that also survive CANCELLED and INTERNAL. etcd ends their streams with CANCELLED in some cases when it loses
+ * its leader or stops.
+ */
+const PERSISTENT: ReadonlySet<MethodName> = new Set<MethodName>(['Watch', 'LeaseKeepAlive']);
+
 /** Ends of the messages with which a server rejects a token. A watch receives them with a prefix. */
 const STALE_TOKEN = /etcdserver: (invalid auth token|user name is empty|revision of auth store is old)$/;
 const LEARNER = 'etcdserver: rpc not supported for learner';
@@ -39,10 +45,13 @@ const LEARNER = 'etcdserver: rpc not supported for learner';
  */
 export type Failure = 'token' | 'learner' | 'unsent' | 'unavailable' | 'final';
 
-export function classify(error: unknown): Failure {
+export function classify(method: MethodName, error: unknown): Failure {
   if (!(error instanceof RpcError)) return 'final';
   if (error instanceof UnsentError) return 'unsent';
   if (STALE_TOKEN.test(error.message)) return 'token';
   if (error.message === LEARNER) return 'learner';
-  return error.status === STATUS.unavailable ? 'unavailable' : 'final';
+  const isBroken = error.status === STATUS.cancelled || error.status === STATUS.internal;
+  return error.status === STATUS.unavailable || (isBroken && PERSISTENT.has(method))
+    ? 'unavailable'
+    : 'final';
 }

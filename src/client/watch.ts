@@ -9,15 +9,13 @@ import {
 } from '../format/proto/watchpb.ts';
 import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
-import { Attempts } from './attempts.ts';
+import { Attempts, type RequestOptions } from './attempts.ts';
 import type { ClientStream } from './client-stream.ts';
 import type { Pool } from './pool.ts';
 
 const COMPACTED = 'etcdserver: mvcc: required revision has been compacted';
 
-export interface WatchOptions {
-  /** Signal that makes the watch fail with CANCELLED. */
-  signal?: AbortSignal | undefined;
+export interface ClientWatchOptions extends Pick<RequestOptions, 'signal' | 'onFailure'> {
   /** Whether to leave a member that has no leader, because it receives no events. Defaults to true. */
   requiresLeader?: boolean | undefined;
   /** Yields the server's first confirmation of the watch, which has `created` set and no events. */
@@ -42,7 +40,7 @@ export class WatchCanceledError extends RpcError {
 export class Watch implements AsyncIterable<WatchResponse> {
   readonly #pool: Pool;
   readonly #request: MessageInit<WatchCreateRequest>;
-  readonly #options: WatchOptions;
+  readonly #options: ClientWatchOptions;
   /** First revision that has not been delivered. It is 0 until a watch without a start revision is confirmed. */
   #nextRevision: bigint;
   /** The stream on which the watch is confirmed. */
@@ -50,7 +48,7 @@ export class Watch implements AsyncIterable<WatchResponse> {
   #wasCreated = false;
   #wantsProgress = false;
 
-  constructor(pool: Pool, request: MessageInit<WatchCreateRequest>, options: WatchOptions) {
+  constructor(pool: Pool, request: MessageInit<WatchCreateRequest>, options: ClientWatchOptions) {
     this.#pool = pool;
     this.#request = request;
     this.#options = options;
@@ -64,8 +62,8 @@ export class Watch implements AsyncIterable<WatchResponse> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void> {
-    const { signal, requiresLeader = true } = this.#options;
-    const attempts = new Attempts(this.#pool, 'Watch', { signal, requiresLeader });
+    const { signal, onFailure, requiresLeader = true } = this.#options;
+    const attempts = new Attempts(this.#pool, 'Watch', { signal, onFailure, requiresLeader });
     try {
       for (;;) {
         const { channel, call } = await attempts.next();

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { sendTxn } from '../../src/client/kv.ts';
-import { inSession } from '../../src/client/session.ts';
+import { withClient } from '../../src/client/with-client.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../src/format/proto/rpcpb.ts';
 import { listSegments } from '../../src/format/wal/log.ts';
 import { type DatabaseMap, mapDatabase, type RecordSpan } from '../fuzz/database-map.ts';
@@ -59,8 +58,8 @@ async function fillSegment({ endpoint, dataDir }: EtcdServer): Promise<void> {
   const compare = [{ key, target: COMPARE_TARGET.mod, result: COMPARE_RESULT.less, modRevision: 0n }];
   const success = [{ requestPut: { key, value: Buffer.alloc(FILLER_SIZE, 'f') } }];
   const count = segmentsIn(dataDir).length;
-  await inSession({ endpoint }, undefined, async (session) => {
-    while (segmentsIn(dataDir).length === count) await sendTxn(session, { compare, success });
+  await withClient({ endpoint }, undefined, async (client) => {
+    while (segmentsIn(dataDir).length === count) await client.call('Txn', { compare, success });
   });
 }
 

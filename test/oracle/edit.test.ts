@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
-import { grantLease, sendTxn } from '../../src/client/kv.ts';
-import { inSession } from '../../src/client/session.ts';
+import { grantLease } from '../../src/client/kv.ts';
+import { withClient } from '../../src/client/with-client.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import type { EditChanges } from '../../src/ops/maintenance/edit-changes.ts';
 import { editDatabase, type EditReport } from '../../src/ops/maintenance/edit.ts';
@@ -48,12 +48,12 @@ async function enableAuth(server: EtcdServer): Promise<void> {
 
 /** Writes keys until the server raises NOSPACE. Returns the lease of the key `leased`. */
 function fill({ endpoint }: EtcdServer): Promise<bigint> {
-  return inSession({ endpoint }, undefined, async (session) => {
+  return withClient({ endpoint }, undefined, async (client) => {
     const put = (key: string, size: number, lease = 0n): Promise<unknown> =>
-      sendTxn(session, {
+      client.call('Txn', {
         success: [{ requestPut: { key: Buffer.from(key), value: Buffer.alloc(size), lease } }],
       });
-    const lease = await grantLease(session, 3600);
+    const lease = await grantLease(client, 3600);
     await put('leased', 1, lease);
     await put('kept', 1);
     await assert.rejects(async () => {

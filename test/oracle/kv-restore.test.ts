@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { prefixEnd } from '../../src/bytes/order.ts';
-import { grantLease, sendTxn } from '../../src/client/kv.ts';
-import { inSession } from '../../src/client/session.ts';
+import { grantLease } from '../../src/client/kv.ts';
+import { withClient } from '../../src/client/with-client.ts';
 import {
   restoreKeys,
   type RestoreKeysOptions,
@@ -33,11 +33,11 @@ const FEW = Object.fromEntries(
 const LARGE = { 'large/a': 'a'.repeat(30_000), 'large/b': 'b'.repeat(30_000), 'large/c': 'c'.repeat(90_000) };
 
 function putAll({ endpoint }: EtcdServer, pairs: Record<string, string>, ttlSeconds = 0): Promise<void> {
-  return inSession({ endpoint }, undefined, async (session) => {
-    const lease = ttlSeconds && (await grantLease(session, ttlSeconds));
+  return withClient({ endpoint }, undefined, async (client) => {
+    const lease = ttlSeconds && (await grantLease(client, ttlSeconds));
     for (const [key, value] of Object.entries(pairs)) {
       const requestPut = { key: Buffer.from(key), value: Buffer.from(value), lease: BigInt(lease) };
-      await sendTxn(session, { success: [{ requestPut }] });
+      await client.call('Txn', { success: [{ requestPut }] });
     }
   });
 }
@@ -144,7 +144,7 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
       // A kill can also come between a transaction and the end of its lines in the record.
       truncateSync(record, statSync(record).size - 200);
       const resumed = runProgram(manyArguments(record), {
-        ETCDCTL_ENDPOINTS: `${server.endpoint},127.0.0.1:1`,
+        ETCDCTL_ENDPOINTS: `127.0.0.1:1,${server.endpoint},127.0.0.1:2`,
       });
       assert.equal(resumed.exitCode, 0, resumed.stderr);
       assert.match(resumed.stdout, new RegExp(`written by an earlier run\nrestored ${200 - count} keys`));

@@ -26,7 +26,8 @@ export function previewText(preview: KeysPreview, path: string, { server, guard 
     same: 'equal in the cluster',
     done: 'written by an earlier run',
   };
-  let text = `preview of ${path} at revision ${sourceRevision} against ${server.endpoint} at revision ${clusterRevision}\n`;
+  const endpoints = [server.endpoint, ...(server.fallbacks ?? [])].join(',');
+  let text = `preview of ${path} at revision ${sourceRevision} against ${endpoints} at revision ${clusterRevision}\n`;
   for (const [action, reason] of Object.entries(reasons) as Array<[KeyAction, string]>) {
     if (counts[action] > 0) text += line(action, `${plural(counts[action], 'key')}, ${reason}`);
     const shown = examples.filter((example) => example.action === action);

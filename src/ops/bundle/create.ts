@@ -12,7 +12,7 @@ import { pathArgument } from '../../bytes/shell.ts';
 import { openFile } from '../../bytes/source.ts';
 import { removeTree } from '../../bytes/staging.ts';
 import { temporaryPath } from '../../bytes/temporary-name.ts';
-import type { EndpointOptions } from '../../client/session.ts';
+import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { recognise } from '../../check/kind.ts';
 import { fingerprintOf } from '../../check/fingerprint.ts';

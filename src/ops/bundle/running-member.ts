@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pacer } from '../../bytes/pacer.ts';
 import { openFile } from '../../bytes/source.ts';
 import { removeTree } from '../../bytes/staging.ts';
-import type { EndpointOptions } from '../../client/session.ts';
+import type { EndpointOptions } from '../../client/with-client.ts';
 import { CorruptError, type ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';

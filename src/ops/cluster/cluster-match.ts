@@ -6,9 +6,9 @@
 import { compareBytes, showBytes } from '../../bytes/order.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
+import type { Client } from '../../client/client.ts';
 import { inParts, readKeys } from '../../client/kv.ts';
-import { type EndpointOptions, inSession, type Session } from '../../client/session.ts';
-import { memberListRequest, memberListResponse } from '../../format/proto/cluster-service.ts';
+import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
@@ -40,12 +40,17 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
     } finally {
       directory.close();
     }
-    return await inSession(server, signal, async (session) => {
-      const { revision } = await readKeys(session, [sample[0]?.key ?? Uint8Array.of(0)]);
+    return await withClient(server, signal, async (client) => {
+      const { revision } = await readKeys(client, [sample[0]?.key ?? Uint8Array.of(0)]);
       const keys = sample.map(({ key }) => key);
-      const found = await inParts(keys, async (part) => (await readKeys(session, part)).found);
-      const verdict = judgeByKeys(sample, found, state.revision) ?? (await judgeByMembers(session, state));
-      return { endpoint: server.endpoint, ...verdict, revision, revisionsBehind: revision - state.revision };
+      const found = await inParts(keys, async (part) => (await readKeys(client, part)).found);
+      const verdict = judgeByKeys(sample, found, state.revision) ?? (await judgeByMembers(client, state));
+      return {
+        endpoint: client.endpoints.join(','),
+        ...verdict,
+        revision,
+        revisionsBehind: revision - state.revision,
+      };
     });
   });
 }
@@ -86,9 +91,8 @@ function judgeByKeys(
     : { isSame: true, reason: `${equalCount} of ${sample.length} sampled keys are unchanged` };
 }
 
-async function judgeByMembers(session: Session, { rows }: State): Promise<Verdict> {
-  const answer = await session.unary('/etcdserverpb.Cluster/MemberList', memberListRequest.encode({}));
-  const live = memberListResponse.decode(answer).members.map(({ id }) => id);
+async function judgeByMembers(client: Client, { rows }: State): Promise<Verdict> {
+  const live = (await client.call('MemberList', {})).members.map(({ id }) => id);
   const isSame = new Cluster(new Overlay(rows)).members().some(({ id }) => live.includes(id));
   return { isSame, reason: `no sampled key is unchanged, and the member ids ${isSame ? 'match' : 'differ'}` };
 }

@@ -5,8 +5,9 @@
 import { humanizeBytes, plural } from '../../bytes/humanize.ts';
 import { compareBytes, showBytes } from '../../bytes/order.ts';
 import { Pacer } from '../../bytes/pacer.ts';
-import { grantLease, hasLease, inParts, isTooLarge, readKeys, sendTxn } from '../../client/kv.ts';
-import { type EndpointOptions, inSession, type Session } from '../../client/session.ts';
+import type { Client } from '../../client/client.ts';
+import { grantLease, hasLease, inParts, isTooLarge, readKeys } from '../../client/kv.ts';
+import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { checkDigest } from '../../format/backup/trailer.ts';
 import { formatId } from '../../format/ids.ts';
@@ -105,8 +106,8 @@ export function restoreKeys(
     const directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
     try {
       assertUndamaged(state.firstDamage(), path);
-      return await inSession(options.server, signal, (session) =>
-        run({ state, directory, session, options }, context),
+      return await withClient(options.server, signal, (client) =>
+        run({ state, directory, client, options }, context),
       );
     } finally {
       directory.close();
@@ -131,14 +132,14 @@ function assertUndamaged(finding: Finding | undefined, path: string): void {
 interface Job {
   state: State;
   directory: KeyDirectory;
-  session: Session;
+  client: Client;
   options: RestoreKeysOptions;
 }
 
 async function run(job: Job, { disk, progress }: Context): Promise<RestoreKeysReport> {
-  const { state, session, options } = job;
+  const { state, client, options } = job;
   const { from = Uint8Array.of(0), to = new Uint8Array() } = options.range;
-  const { revision: previewRevision, clusterId } = await readKeys(session, [from]);
+  const { revision: previewRevision, clusterId } = await readKeys(client, [from]);
   const range = [from, to].map((key) => Buffer.from(key).toString('base64')).join(' ');
   const header = {
     clusterId: formatId(clusterId),
@@ -201,22 +202,22 @@ function* batchesOf({ state, directory }: Job): Generator<SourceKey[]> {
 }
 
 function readBatch(
-  session: Session,
+  client: Client,
   batch: readonly SourceKey[],
   revision = 0,
 ): Promise<Array<KeyValue | undefined>> {
   const keys = batch.map(({ key }) => key);
-  return inParts(keys, async (part) => (await readKeys(session, part, revision)).found);
+  return inParts(keys, async (part) => (await readKeys(client, part, revision)).found);
 }
 
 /** Reads the keys as they were at the first preview. Throws `kv.record` if that revision has been compacted. */
 async function readAtFirstPreview(
-  { session, options }: Job,
+  { client, options }: Job,
   batch: readonly SourceKey[],
   { header: { previewRevision } }: RestoreRecord,
 ): Promise<Array<KeyValue | undefined>> {
   try {
-    return await readBatch(session, batch, previewRevision);
+    return await readBatch(client, batch, previewRevision);
   } catch (error) {
     if (!(error instanceof ToolError) || !error.message.includes('has been compacted')) throw error;
     const reason = `the cluster has compacted revision ${previewRevision} of the first preview, so later deletions cannot be detected`;
@@ -256,7 +257,7 @@ async function makePlan(job: Job, record: RestoreRecord, clusterRevision: number
   };
   const plan: Plan = { preview, seenRevisions: [], sizeBytes: 0, unrecorded: [] };
   for (const batch of batchesOf(job)) {
-    const found = await readBatch(job.session, batch);
+    const found = await readBatch(job.client, batch);
     // A deleted key has no mod revision, so only an older state shows that it has changed.
     const needsPast = guard === 'unchanged' && record.isResumed && found.includes(undefined);
     const past = needsPast ? await readAtFirstPreview(job, batch, record) : [];
@@ -300,7 +301,7 @@ async function writePart(
     // A replacement lease has expired since it was granted, so the remaining keys need another one.
     for (const id of new Set(part.map(({ lease }) => lease))) {
       const replacement = record.leases.get(id);
-      if (replacement !== undefined && !(await hasLease(job.session, replacement))) record.leases.delete(id);
+      if (replacement !== undefined && !(await hasLease(job.client, replacement))) record.leases.delete(id);
     }
     return await putGuarded(part, job, record);
   });
@@ -337,21 +338,17 @@ async function putGuarded(
   // A single key is not nested, because nesting counts against the server's limit of operations.
   const isNested = txns.length > 1;
   const request = isNested ? { success: txns.map((requestTxn) => ({ requestTxn })) } : txns[0]!;
-  const { header, succeeded, responses } = await sendTxn(job.session, request);
+  const { header, succeeded, responses } = await job.client.call('Txn', request);
   const outcomes = isNested ? responses.map(({ responseTxn }) => responseTxn!.succeeded) : [succeeded];
   return { outcomes, revision: header!.revision };
 }
 
 /** Returns the lease for a restored key. Keys that shared a lease share its replacement. */
-async function leaseFor(
-  id: bigint,
-  { state, session, options }: Job,
-  record: RestoreRecord,
-): Promise<bigint> {
+async function leaseFor(id: bigint, { state, client, options }: Job, record: RestoreRecord): Promise<bigint> {
   if (id === 0n || options.leases !== 'recreate') return 0n;
   if (!record.leases.has(id)) {
     const row = state.rows.get('lease', leaseKey(id));
-    record.addLease(id, await grantLease(session, row ? leaseMessage.decode(row).ttl : REPLACED_LEASE_TTL));
+    record.addLease(id, await grantLease(client, row ? leaseMessage.decode(row).ttl : REPLACED_LEASE_TTL));
   }
   return record.leases.get(id)!;
 }

@@ -4,27 +4,20 @@
  */
 import { Pacer } from '../../bytes/pacer.ts';
 import { type StagedFile, stageFile } from '../../bytes/staging.ts';
-import { type EndpointOptions, Session, withEndpoint } from '../../client/session.ts';
+import type { Client } from '../../client/client.ts';
+import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
 import { IncomingBackup } from '../../format/backup/incoming.ts';
 import { formatId } from '../../format/ids.ts';
-import {
-  snapshotRequest,
-  snapshotResponse,
-  statusRequest,
-  statusResponse,
-} from '../../format/proto/maintenance-service.ts';
 import type { Context } from '../context.ts';
 import { assertAbsent } from '../output-path.ts';
 import { assertBackupUndamaged } from '../sound.ts';
 
 export type { EndpointOptions };
 
-const SNAPSHOT_PATH = '/etcdserverpb.Maintenance/Snapshot';
-const STATUS_PATH = '/etcdserverpb.Maintenance/Status';
 const BACKUP_MODE = 0o600;
 
-export interface FetchOptions extends EndpointOptions {
+export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
   /** Path of the backup to create. It must not exist. */
   output: string;
 }
@@ -70,25 +63,20 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
 export type ReceivedBackup = Pick<FetchReport, 'serverVersion' | 'sizeBytes' | 'sha256'>;
 
 /** Writes the server's stream to `staged` and checks its SHA-256. */
-export async function receiveBackup(
+export function receiveBackup(
   options: EndpointOptions,
   staged: Pick<StagedFile, 'write'>,
   pacer: Pacer,
   signal: AbortSignal | undefined,
 ): Promise<ReceivedBackup> {
-  const { endpoint } = options;
-  let session: Session | undefined;
-  try {
-    session = await Session.open(options, signal);
-    if (options.memberId !== undefined) await assertMember(session, options.memberId);
-    const stream = session.stream(SNAPSHOT_PATH);
-    stream.send(snapshotRequest.encode({}));
-    stream.end();
+  const { endpoint, memberId } = options;
+  // A backup is the state of the one member that the caller chose.
+  return withClient({ ...options, fallbacks: [] }, signal, async (client) => {
+    if (memberId !== undefined) await assertMember(client, endpoint, memberId);
     const backup = new IncomingBackup();
     let left = 0;
     let serverVersion: string | undefined;
-    for await (const message of stream) {
-      const { blob, remainingBytes, version } = snapshotResponse.decode(message);
+    for await (const { blob, remainingBytes, version } of client.stream('Snapshot', {})) {
       serverVersion ??= version === '' ? undefined : version;
       staged.write(blob, backup.size);
       backup.add(blob);
@@ -97,20 +85,17 @@ export async function receiveBackup(
     }
     if (left > 0 || backup.size === 0) throw short(endpoint, backup.size, left);
     return { serverVersion, sizeBytes: backup.size, sha256: backup.finish(endpoint) };
-  } catch (error) {
-    // An interruption takes precedence over the error that it caused.
+  }).catch((error: unknown) => {
+    // The pacer's report of an interruption adds that nothing was changed.
     pacer.check();
-    throw withEndpoint(error, endpoint);
-  } finally {
-    await session?.close();
-  }
+    throw error;
+  });
 }
 
-async function assertMember(session: Session, wanted: bigint): Promise<void> {
-  const answer = await session.unary(STATUS_PATH, statusRequest.encode({}));
-  const { memberId: found = 0n } = statusResponse.decode(answer).header ?? {};
+async function assertMember(client: Client, endpoint: string, wanted: bigint): Promise<void> {
+  const { memberId: found = 0n } = (await client.call('Status', {})).header ?? {};
   if (found === wanted) return;
-  const message = `${session.endpoint} is member ${formatId(found)}, but the directory is that of ${formatId(wanted)}`;
+  const message = `${endpoint} is member ${formatId(found)}, but the directory is that of ${formatId(wanted)}`;
   throw new RefusedError('bundle.member', message, { hint: 'ask the server that runs on the directory' });
 }
 

@@ -1,7 +1,7 @@
 /** The `kv restore` command. */
 import { UsageError } from '../../../errors.ts';
 import { scanOf } from '../../../store/mvcc/key-values.ts';
-import { firstAskedServer } from '../../asked-server.ts';
+import { askedCluster } from '../../asked-server.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
@@ -63,7 +63,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
   const [path, key] = [operands[0]!, operands[1]!];
   const print = choosePrinter(call);
   const isSimple = formatOf(call) === 'simple';
-  const server = firstAskedServer(flags, call.environment);
+  const server = askedCluster(flags, call.environment);
   if (!server) throw new UsageError('usage.arguments', `kv restore needs ${flagText('endpoints')}`);
   const options = {
     range: scanOf(keyRangeOf({ key, end: undefined }, { prefix: flags.prefix, 'from-key': false })),

@@ -6,7 +6,7 @@ import { UsageError } from '../../../errors.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
 import type { verifySnapshot } from '../../../ops/snapshot/verify.ts';
-import { firstAskedServer } from '../../asked-server.ts';
+import { askedCluster } from '../../asked-server.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
@@ -62,7 +62,7 @@ export const verify = defineCommand({
 async function run(call: VerifyCall): Promise<Ending> {
   const { flags, operands } = call;
   // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
-  const server = flags.endpoints.length > 0 ? firstAskedServer(flags, call.environment) : undefined;
+  const server = flags.endpoints.length > 0 ? askedCluster(flags, call.environment) : undefined;
   const options = { layers: readLayers(flags.layers), isQuick: flags.quick, walDir: flags['wal-dir'] };
   const format = readFormat(call);
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');

@@ -1,0 +1,58 @@
+/** The client of an operation, such as a backup. It fails fast, and its errors name the endpoint and have a hint. */
+import { ToolError } from '../errors.ts';
+import { Client } from './client.ts';
+import type { ConnectionOptions } from './pool.ts';
+
+/** Deadline of a unary call. A server without a quorum would otherwise block it forever. */
+const CALL_TIMEOUT_MS = 60_000;
+
+/** The server of an operation. A backup requires a user with the root role, if authentication is enabled. */
+export interface EndpointOptions extends ConnectionOptions {
+  /** `http://host:port`, `https://host:port` or `host:port`. The last form uses TLS if a certificate is given. */
+  endpoint: string;
+  /** Further members of the same cluster, which are used if `endpoint` fails. */
+  fallbacks?: readonly string[] | undefined;
+  /** Expected member id. Any member is accepted if it is absent. */
+  memberId?: bigint | undefined;
+}
+
+/** Passes a client to `use`, and closes it afterwards or when `signal` aborts. */
+export async function withClient<T>(
+  options: EndpointOptions,
+  signal: AbortSignal | undefined,
+  use: (client: Client) => Promise<T>,
+): Promise<T> {
+  const endpoints = [options.endpoint, ...(options.fallbacks ?? [])];
+  const client = new Client({ ...options, endpoints, callTimeoutMs: CALL_TIMEOUT_MS, failsFast: true });
+  const close = (): void => void client.close();
+  signal?.addEventListener('abort', close);
+  try {
+    signal?.throwIfAborted();
+    return await use(client);
+  } catch (error) {
+    // An interruption takes precedence over the error that it caused.
+    throw signal?.aborted ? new ToolError('interrupted', 'interrupted') : withEndpoints(error, endpoints);
+  } finally {
+    signal?.removeEventListener('abort', close);
+    await client.close();
+  }
+}
+
+/** Hints for common connection and call errors. */
+const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
+  [/user name is empty/, 'the server has users: set ETCDCTL_USER=root and ETCDCTL_PASSWORD'],
+  [/permission denied/, 'log in as a user who has the permission; a backup needs the role root'],
+  [/database space exceeded/, 'free space on the server, then run etcdctl alarm disarm'],
+  [/http:.*the server closed the connection/, 'use https:// for a server with TLS'],
+  [/before secure TLS connection/, 'use http:// for a server without TLS'],
+  [/certificate/, 'give --cacert, --cert and --key; kubeadm keeps them in /etc/kubernetes/pki/etcd'],
+];
+
+/** Adds the endpoints and a hint to a gRPC status error. */
+function withEndpoints(error: unknown, endpoints: readonly string[]): unknown {
+  if (!(error instanceof ToolError) || error.code !== 'rpc.status') return error;
+  const isNamed = endpoints.some((endpoint) => error.message.includes(endpoint));
+  const message = isNamed ? error.message : `${endpoints.join(',')}: ${error.message}`;
+  const hint = ADVICE.find(([when]) => when.test(message))?.[1];
+  return new ToolError('rpc.status', message, { cause: error, ...(hint === undefined ? {} : { hint }) });
+}
