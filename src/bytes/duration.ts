@@ -44,3 +44,16 @@ export function parseDuration(text: string): number | DurationProblem {
   if (totalMs >= MAX_MS) return invalid;
   return negative ? -totalMs : totalMs;
 }
+
+/** Formats a duration that is not negative as Go's `Duration.String` does: `750µs`, `1.5ms`, `2m0.25s`. */
+export function formatDuration(durationMs: number): string {
+  const ns = Math.round(durationMs * 1e6);
+  if (ns === 0) return '0s';
+  if (ns < 1e3) return `${ns}ns`;
+  if (ns < 1e6) return `${ns / 1e3}µs`;
+  if (ns < 1e9) return `${ns / 1e6}ms`;
+  const minutes = Math.floor(ns / 60e9);
+  const seconds = `${((ns % 60e9) / 1e9).toFixed(9).replace(/\.?0+$/, '')}s`;
+  if (minutes >= 60) return `${Math.floor(minutes / 60)}h${minutes % 60}m${seconds}`;
+  return minutes > 0 ? `${minutes}m${seconds}` : seconds;
+}

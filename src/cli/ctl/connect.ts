@@ -31,7 +31,8 @@ export async function openClient(flags: Settings, stdin: CtlInput): Promise<Clie
   }
 }
 
-async function clientOptions(flags: Settings, stdin: CtlInput): Promise<ClientOptions> {
+/** Returns the settings of a client. Asks for the password if necessary. */
+export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<ClientOptions> {
   for (const name of ['cert', 'key', 'cacert'] as const)
     if (flags[name] === '')
       throw new CtlError('badArguments', `empty string is passed to ${flagText(name)} option`);

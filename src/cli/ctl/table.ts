@@ -1,12 +1,38 @@
 /** The table of `ctl` commands, in the order of the help text. */
+import { AUTH_COMMANDS } from './auth.ts';
 import type { CtlCommand } from './command.ts';
+import { CONTEST_COMMANDS } from './contest.ts';
+import { ENDPOINT_COMMANDS } from './endpoint.ts';
 import { KV_COMMANDS } from './kv.ts';
+import { LEASE_COMMANDS } from './lease.ts';
+import { MAINTENANCE_COMMANDS } from './maintenance.ts';
+import { MEMBER_COMMANDS } from './member.ts';
+import { ROLE_COMMANDS } from './role.ts';
 import { TXN_COMMAND } from './txn.ts';
 import { WATCH_COMMAND } from './watch.ts';
 
-export const CTL_COMMANDS: readonly CtlCommand[] = [...KV_COMMANDS, TXN_COMMAND, WATCH_COMMAND];
+export const CTL_COMMANDS: readonly CtlCommand[] = [
+  ...KV_COMMANDS,
+  TXN_COMMAND,
+  WATCH_COMMAND,
+  ...LEASE_COMMANDS,
+  ...MEMBER_COMMANDS,
+  ...ENDPOINT_COMMANDS,
+  ...MAINTENANCE_COMMANDS,
+  ...AUTH_COMMANDS,
+  ...ROLE_COMMANDS,
+  ...CONTEST_COMMANDS,
+];
 
 /** Help summary of each word that groups commands, such as `lease`. The empty word stands for `ctl` itself. */
 export const CTL_GROUPS: Readonly<Record<string, string>> = {
   '': 'Use a running cluster, with the commands, flags, output and exit codes of etcdctl 3.6',
+  lease: 'Create, renew and revoke leases',
+  member: 'List and change the members of the cluster',
+  endpoint: 'Check each endpoint',
+  alarm: 'List and clear alarms',
+  snapshot: 'Save a backup',
+  auth: 'Turn authentication on and off',
+  user: 'Manage users',
+  role: 'Manage roles and their permissions',
 };

@@ -48,11 +48,11 @@ function bytesOfPiece(piece: string): Uint8Array | undefined {
     : Buffer.from(String.fromCodePoint(code));
 }
 
-/** Returns a signed 64-bit number, or the message of Go's `strconv.ParseInt` if the text is not one. */
-export function parseGoInt(text: string, base: 10 | 16): bigint | string {
-  const failure = (why: string): string => `strconv.ParseInt: parsing ${JSON.stringify(text)}: ${why}`;
+/** Returns a 64-bit number, or the message of Go's `strconv.ParseInt` or `ParseUint` if the text is not one. */
+export function parseGoInt(text: string, base: 10 | 16, kind: 'Int' | 'Uint' = 'Int'): bigint | string {
+  const failure = (why: string): string => `strconv.Parse${kind}: parsing ${JSON.stringify(text)}: ${why}`;
   const [, sign, digits] = (base === 16 ? /^([+-]?)([\da-f]+)$/i : /^([+-]?)(\d+)$/).exec(text) ?? [];
-  if (digits === undefined) return failure('invalid syntax');
+  if (digits === undefined || (sign && kind === 'Uint')) return failure('invalid syntax');
   const value = BigInt(base === 16 ? `0x${digits}` : digits) * (sign === '-' ? -1n : 1n);
-  return BigInt.asIntN(64, value) === value ? value : failure('value out of range');
+  return BigInt[`as${kind}N`](64, value) === value ? value : failure('value out of range');
 }

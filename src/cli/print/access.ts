@@ -12,10 +12,10 @@ export interface AccessTextOptions {
   showSecrets: boolean;
 }
 
-const TYPE_NAMES = ['READ', 'WRITE', 'READWRITE'];
+export const TYPE_NAMES = ['READ', 'WRITE', 'READWRITE'];
 const NO_END = Uint8Array.of(0);
 /** Key range shown for the root role, which can access all keys regardless of its stored permissions. */
-const EVERYTHING = '[, <open ended>';
+export const EVERYTHING = '[, <open ended>';
 
 const shownRole = (role: string): string => shownText(encodeString(role));
 
@@ -39,16 +39,16 @@ export function accessText(state: SchemaState, { showSecrets }: AccessTextOption
 /** Returns the key ranges of all permissions except those of type `without`. */
 function rangesOf({ name, keyPermission }: Role, without: number): string[] {
   if (shownText(name) === ROOT) return [EVERYTHING];
-  return keyPermission.filter(({ permType }) => permType !== without).map(rangeText);
+  return keyPermission.filter(({ permType }) => permType !== without).map((each) => rangeText(each));
 }
 
 /** Formats a range as etcdctl does: `a`, `[a, c)`, `[a, b) (prefix a)`, `[a, <open ended>`. */
-function rangeText({ key, rangeEnd }: Permission): string {
-  const from = shownText(key);
+export function rangeText({ key, rangeEnd }: Permission, textOf = shownText): string {
+  const from = textOf(key);
   if (rangeEnd.length === 0) return from;
   if (compareBytes(rangeEnd, NO_END) === 0) return `[${from}, <open ended>`;
   const isPrefix = key.length > 0 && compareBytes(prefixEnd(key), rangeEnd) === 0;
-  return `[${from}, ${shownText(rangeEnd)})${isPrefix ? ` (prefix ${from})` : ''}`;
+  return `[${from}, ${textOf(rangeEnd)})${isPrefix ? ` (prefix ${from})` : ''}`;
 }
 
 /** Returns the JSON document. Keys are base64, as in etcd's JSON. */

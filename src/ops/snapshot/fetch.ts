@@ -18,8 +18,10 @@ export type { EndpointOptions };
 const BACKUP_MODE = 0o600;
 
 export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
-  /** Path of the backup to create. It must not exist. */
+  /** Path of the backup to create. It must not exist, unless `canReplace` is set. */
   output: string;
+  /** Replaces an existing file atomically, once the new backup is verified. */
+  canReplace?: boolean | undefined;
 }
 
 export interface FetchReport {
@@ -38,14 +40,15 @@ export interface FetchReport {
 export async function fetchSnapshot(options: FetchOptions, context: Context): Promise<FetchReport> {
   const began = performance.now();
   const { endpoint, output } = options;
-  assertAbsent(output);
+  if (!options.canReplace || output === '') assertAbsent(output);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('fetching') });
   const staged = stageFile(context.disk, output, { mode: BACKUP_MODE });
   try {
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
     staged.seal();
     const { facts } = await assertBackupUndamaged(staged.temporary, context);
-    staged.commitNew();
+    if (options.canReplace) staged.commit();
+    else staged.commitNew();
     return {
       ...fetched,
       endpoint,

@@ -1,0 +1,48 @@
+/** Builds the output of `ctl` commands that print lines, fields and tables. */
+import { encodeString, quote } from '../../bytes/go-text.ts';
+import { encodeJson } from '../print/json.ts';
+import { plainText, type ReportEntry, type ReportValue } from '../print/report.ts';
+import { printSimple } from '../print/simple.ts';
+import { TextTable } from '../print/table.ts';
+import type { Views } from './display.ts';
+
+/** Joins lines. Bytes that `decodeString` preserved are restored. */
+export function lines(...texts: readonly (string | readonly string[])[]): Uint8Array {
+  return encodeString(
+    texts
+      .flat()
+      .map((text) => `${text}\n`)
+      .join(''),
+  );
+}
+
+export const jsonLine = (value: ReportValue): string => `${encodeJson(value)}\n`;
+
+/** Quotes like Go's `%q`. */
+export const quoted = (text: string | Uint8Array): string =>
+  quote(typeof text === 'string' ? encodeString(text) : text);
+
+/** Formats one `"Name" : value` line for each property. */
+export function fieldLines(values: Readonly<Record<string, ReportValue>>): string {
+  return Object.entries(values)
+    .map(([name, value]) => `"${name}" : ${plainText(value)}\n`)
+    .join('');
+}
+
+/** Returns the views `simple` and `table` of a list. `columns` maps each heading to its cell. */
+export function listViews<T>(
+  rows: readonly T[],
+  columns: Readonly<Record<string, (row: T) => ReportValue>>,
+): Views {
+  const entryOf = (row: T | undefined): ReportEntry =>
+    Object.entries(columns).map(([column, cell]) => ({ column, value: row === undefined ? '' : cell(row) }));
+  const entries = rows.map(entryOf);
+  return {
+    simple: () => printSimple({ entries }),
+    table() {
+      // The blank entry supplies the headings of an empty list.
+      const table = new TextTable([entryOf(undefined), ...entries], '3.6');
+      return table.head() + entries.map((entry) => table.row(entry)).join('') + table.foot();
+    },
+  };
+}
