@@ -35,7 +35,7 @@ export interface GridRow {
   input?: string;
   /** Variables. Unless they or the arguments name endpoints, the server is passed in `ETCDCTL_ENDPOINTS`. */
   env?: Readonly<Record<string, string>>;
-  /** Parts of the output that may differ. */
+  /** Parts of the output that may differ or be missing. */
   mask?: readonly RegExp[];
   /** Stores the first group of `pattern` in stdout, an id in hex. Its hex and decimal forms are masked from then on. */
   capture?: { name: string; pattern: RegExp };
@@ -172,7 +172,7 @@ async function playRows(
     const masked = (text: string): string => {
       let result = row.isCodeOnly ? '' : text;
       for (const [value, name] of names) result = result.replaceAll(value, `{${name}}`);
-      for (const { source } of row.mask ?? []) result = result.replaceAll(new RegExp(source, 'gm'), '…');
+      for (const { source } of row.mask ?? []) result = result.replaceAll(new RegExp(source, 'gm'), '');
       return result;
     };
     results.push({ code, stdout: masked(stdout), stderr: masked(/^Error: .*/m.exec(stderr)?.[0] ?? '') });

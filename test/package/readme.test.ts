@@ -1,10 +1,13 @@
 /** Runs the commands in the README. `test/release/readme.test.ts` runs those of the installation. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { argument } from '../../src/bytes/shell.ts';
 import { Channel } from '../../src/client/channel.ts';
+import { freePorts } from '../oracle/server.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { endGolden, runGolden } from '../support/golden.ts';
 import { projectRoot } from '../support/project.ts';
@@ -63,10 +66,43 @@ async function runServer(t: TestContext, line: string): Promise<void> {
   await ended;
 }
 
+/** Runs a server in the background, and then its clients. The last one is a watch, which does not end. */
+async function runClients(t: TestContext, [server = '', ...clients]: readonly string[]): Promise<void> {
+  const cwd = scratch(t);
+  const bin = join(projectRoot(), 'bin/etcdkit.js');
+  const wordsOf = (line: string): string[] => [bin, ...line.replace(/ &$/, '').split(' ').slice(1)];
+  const endpoint = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const urls = [`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`];
+  const serving = spawn(process.execPath, [...wordsOf(server), ...urls], { cwd, stdio: 'ignore' });
+  const ended = once(serving, 'close');
+  const env = { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: '1m' };
+  let output = '';
+  try {
+    for (const line of clients) {
+      const client = spawn(process.execPath, wordsOf(line), {
+        env,
+        stdio: ['ignore', 'pipe', 'inherit'],
+        timeout: 60_000,
+      });
+      client.stdout.setEncoding('utf8').on('data', (text: string) => {
+        output += text;
+        if (/PUT\n.*\n.*\n/.test(output)) client.kill('SIGINT');
+      });
+      await once(client, 'close');
+    }
+  } finally {
+    serving.kill('SIGKILL');
+    await ended;
+  }
+  assert.equal(output, 'OK\ngreeting\nhello\nPUT\ngreeting\nhello\n');
+}
+
 for (const lines of USAGE_BLOCKS) {
   const [first = ''] = lines;
-  test(`runs ${lines.join('; ')}`, (t) =>
-    first.startsWith('etcdkit serve') ? runServer(t, first) : runBlock(t, lines));
+  test(`runs ${lines.join('; ')}`, (t) => {
+    if (!first.startsWith('etcdkit serve')) return runBlock(t, lines);
+    return lines.length > 1 ? runClients(t, lines) : runServer(t, first);
+  });
 }
 
 test('has at most 200 lines, and commands in blocks and in the table', () => {

@@ -6,11 +6,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import type { Command } from '../../src/cli/command.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
+import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
+import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
 import { type Ending, EXIT_CODES } from '../../src/cli/exit.ts';
 import { type Flags, flagText } from '../../src/cli/flags.ts';
-import { helpParagraphs } from '../../src/cli/help.ts';
+import { type DescribedCommand, helpParagraphs } from '../../src/cli/help.ts';
 import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
 import { VERSION } from '../../src/cli/version.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';
@@ -20,6 +21,14 @@ const REWRITE = `${GOLDEN_VARIABLE}=write node test/run.mjs unit package/referen
 const NOTICE = `Generated from the definitions of the commands. To update: ${REWRITE}`;
 const INTRODUCTION =
   'etcdkit works directly on the files of etcd 3.4 to 3.7. Commands that inspect an input never modify it. Command names can be abbreviated, as in snap stat. Data goes to stdout, everything else to stderr.';
+
+const CTL_NOTE =
+  'The ctl commands have these global flags instead, and the exit codes of etcdctl. Each flag can be set as a variable, such as ETCDCTL_DIAL_TIMEOUT.';
+const CTL_ROWS = CTL_COMMANDS.map((command): DescribedCommand => ({
+  ...command,
+  name: `ctl ${command.name}`,
+  examples: command.examples.map(([line, purpose]) => [`ctl ${line}`, purpose]),
+}));
 
 const MEANINGS: Record<Ending, string> = {
   good: 'Success',
@@ -62,7 +71,7 @@ function markdownTable(heading: string, rows: readonly Row[]): string[] {
   return rows.length === 0 ? [] : [[`| ${heading} | meaning |`, '|---|---|', ...lines].join('\n')];
 }
 
-function markdownSection(command: Command): string[] {
+function markdownSection(command: DescribedCommand): string[] {
   const [usage, summary, ...details] = helpParagraphs(command, 'etcdkit');
   const examples = command.examples.map(([line, purpose]) => `# ${purpose}\netcdkit ${line}`);
   return [
@@ -74,9 +83,9 @@ function markdownSection(command: Command): string[] {
   ];
 }
 
-function markdownPage(commands: readonly Command[]): string {
+function markdownPage(commands: readonly DescribedCommand[]): string {
   const index = commands.map(
-    ({ name, summary }) => `| [${name}](#${name.replace(' ', '-')}) | ${markdown(summary)} |`,
+    ({ name, summary }) => `| [${name}](#${name.replaceAll(' ', '-')}) | ${markdown(summary)} |`,
   );
   const blocks = [
     `<!-- ${NOTICE} -->`,
@@ -85,6 +94,8 @@ function markdownPage(commands: readonly Command[]): string {
     ['| command | purpose |', '|---|---|', ...index].join('\n'),
     '## Global flags',
     ...markdownTable('flag', flagRows(GLOBAL_FLAGS)),
+    CTL_NOTE,
+    ...markdownTable('flag', flagRows(CTL_FLAGS)),
     '## Exit codes',
     ...markdownTable('code', EXIT_ROWS),
     ...commands.flatMap(markdownSection),
@@ -108,7 +119,7 @@ function roff(text: string): string {
 const roffList = (rows: readonly Row[]): string[] =>
   rows.flatMap(([term, description]) => ['.TP', `\\fB${roff(term)}\\fR`, roff(description)]);
 
-function roffSection(command: Command): string[] {
+function roffSection(command: DescribedCommand): string[] {
   const [usage = '', summary, ...details] = helpParagraphs(command, 'etcdkit');
   return [
     `.SS ${roff(usage)}`,
@@ -121,7 +132,7 @@ function roffSection(command: Command): string[] {
   ];
 }
 
-function manPage(commands: readonly Command[]): string {
+function manPage(commands: readonly DescribedCommand[]): string {
   const lines = [
     `.\\" ${NOTICE}`,
     `.TH ETCDKIT 1 "" "etcdkit ${VERSION}" "User Commands"`,
@@ -135,6 +146,9 @@ function manPage(commands: readonly Command[]): string {
     roff(INTRODUCTION),
     '.SH GLOBAL FLAGS',
     ...roffList(flagRows(GLOBAL_FLAGS)),
+    '.PP',
+    roff(CTL_NOTE),
+    ...roffList(flagRows(CTL_FLAGS)),
     '.SH COMMANDS',
     ...commands.flatMap(roffSection),
     '.SH EXIT STATUS',
@@ -151,7 +165,7 @@ for (const [name, generate] of [
 ] as const) {
   test(`${name} is up to date`, async () => {
     const path = join(projectRoot(), name);
-    const text = generate(await loadCommands());
+    const text = generate([...(await loadCommands()), ...CTL_ROWS]);
     if (process.env[GOLDEN_VARIABLE] === 'write') {
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, text);

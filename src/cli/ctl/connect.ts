@@ -37,6 +37,7 @@ async function clientOptions(flags: Settings, stdin: CtlInput): Promise<ClientOp
       throw new CtlError('badArguments', `empty string is passed to ${flagText(name)} option`);
   const discovered = flags['discovery-srv'] ? await discoverEndpoints(flags) : [];
   const endpoints = discovered.length > 0 ? discovered : flags.endpoints.map((endpoint) => endpoint.trim());
+  if (endpoints.length === 0) throw new CtlError('badConnection', 'etcdclient: no available endpoints');
   const pingMs = flags['keepalive-time'];
   return {
     endpoints: flags['insecure-transport']
