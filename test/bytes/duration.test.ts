@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseDuration } from '../../src/bytes/duration.ts';
+import { formatDuration, parseDuration } from '../../src/bytes/duration.ts';
 
 test('parses Go durations', () => {
   const known: Record<string, number> = {
@@ -37,4 +37,9 @@ test("rejects invalid durations with Go's messages", () => {
   };
   for (const [text, problem] of Object.entries(wrong))
     assert.deepEqual(parseDuration(text), { problem }, text);
+});
+
+test('formats durations as Go does', () => {
+  for (const text of ['0s', '12ns', '750.5µs', '1.234567ms', '10s', '1.5s', '1m0s', '2m0.25s', '1h0m20s'])
+    assert.equal(formatDuration(parseDuration(text) as number), text);
 });

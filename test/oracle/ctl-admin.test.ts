@@ -47,7 +47,7 @@ const LEASES: (GridRow | string)[] = [
   ...inFormats('lease timetolive 7b'),
   'lease timetolive -- -7B',
   ...['json', 'fields', 'table'].flatMap((format) => [grant('next'), `lease revoke {next} -w ${format}`]),
-  ...inFormats('lease grant 600', { mask: [/"ID" ?: ?\w+/] }),
+  ...inFormats('lease grant 600', { mask: [/"ID" ?: ?\w+|^lease \w{16}/] }),
   ...['', ' x', ' 1 2', ' 9223372036854775808', ' 9000000001'].map((rest) => `lease grant${rest}`),
   ...['revoke', 'timetolive', 'keep-alive'].flatMap((verb) => [`lease ${verb}`, `lease ${verb} 0x1`]),
   'lease revoke 8000000000000000',
@@ -202,6 +202,19 @@ const CONTESTS: (GridRow | string)[] = [
   ...['lock', 'elect', 'elect e', 'elect e a -l', 'elect e a b'],
 ];
 
+const SAMPLE: (GridRow | string)[] = [
+  grant('lease'),
+  'lease keep-alive --once {lease} -w json',
+  'lease revoke {lease}',
+  'member list -w json',
+  'endpoint hashkv -w json',
+  { args: 'defrag --cluster', mask: [TOOK] },
+  'snapshot save {folder}/backup.db',
+  'role add r -w json',
+  'lock l echo held',
+];
+
+testGrid('one command of each service', { rows: SAMPLE, isSample: true });
 testGrid('leases', { rows: LEASES });
 testGrid('members', { rows: MEMBERS });
 testGrid('maintenance', { rows: MAINTENANCE });

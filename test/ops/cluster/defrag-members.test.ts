@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { memberListResponse } from '../../../src/format/proto/cluster-service.ts';
+import { statusResponse } from '../../../src/format/proto/maintenance-service.ts';
+import { defragMembers } from '../../../src/ops/cluster/defrag-members.ts';
+import { RpcError, STATUS } from '../../../src/rpc/status.ts';
+import { clientOf, DOWN, EMPTY, fakeMember, NO_LEADER } from '../../client/fake-members.ts';
+
+interface Script {
+  /** Returns the leader's id, given the calls so far. */
+  leader: (calls: readonly string[]) => bigint;
+  /** Errors by call, such as `defrag 2`. */
+  failures?: Record<string, RpcError>;
+  /** Returns the client URLs that member 2 advertises. */
+  secondUrls?: (urls: readonly string[]) => string[];
+}
+
+/** Defragments three members. Returns their calls in order, the messages of the outcomes, and the final error. */
+async function defragThree(t: TestContext, { leader, failures = {}, secondUrls }: Script) {
+  const calls: string[] = [];
+  const urls: string[] = [];
+  const ids = [1n, 2n, 3n];
+  const record = (call: string) => async (): Promise<Uint8Array> => {
+    await new Promise(setImmediate);
+    calls.push(call);
+    if (failures[call]) throw failures[call];
+    return EMPTY;
+  };
+  const urlsOf = (at: number): string[] => (at === 1 && secondUrls ? secondUrls(urls) : [urls[at]!]);
+  for (const memberId of ids) {
+    const { endpoint } = await fakeMember(t, {
+      MemberList: () =>
+        memberListResponse.encode({ members: ids.map((id, at) => ({ id, clientUrls: urlsOf(at) })) }),
+      Status: () => statusResponse.encode({ header: { memberId }, leader: leader(calls) }),
+      Defragment: record(`defrag ${memberId}`),
+      Range: record(`read ${memberId}`),
+    });
+    urls.push(endpoint);
+  }
+  const outcomes: string[] = [];
+  try {
+    for await (const { error } of defragMembers(clientOf(t, [urls[0]!], { failsFast: true })))
+      outcomes.push(error ? 'failed' : 'done');
+  } catch (error) {
+    outcomes.push((error as Error).message.replace(/^\S+ /, ''));
+  }
+  return { calls: calls.join(', '), outcomes };
+}
+
+const STOPPED = 'may still be blocked, so no further member is defragmented';
+
+test('defragments the leader last, and reads from each member before the next', async (t) => {
+  assert.deepEqual(await defragThree(t, { leader: () => 1n }), {
+    calls: 'defrag 2, read 2, defrag 3, read 3, defrag 1, read 1',
+    outcomes: ['done', 'done', 'done'],
+  });
+});
+
+test('postpones a member that becomes the leader during the run', async (t) => {
+  const { calls } = await defragThree(t, { leader: (before) => (before.length === 0 ? 3n : 2n) });
+  assert.equal(calls, 'defrag 1, read 1, defrag 3, read 3, defrag 2, read 2');
+});
+
+test('stops if a defragmentation has no answer, or the member does not serve afterwards', async (t) => {
+  assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'defrag 2': NO_LEADER } }), {
+    calls: 'defrag 2',
+    outcomes: ['failed', STOPPED],
+  });
+  assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'read 2': NO_LEADER } }), {
+    calls: 'defrag 2, read 2',
+    outcomes: ['done', STOPPED],
+  });
+});
+
+test('continues after a member rejects the defragmentation', async (t) => {
+  const failures = { 'defrag 2': new RpcError(STATUS.unknown, 'no space left on device') };
+  assert.deepEqual((await defragThree(t, { leader: () => 1n, failures })).outcomes, [
+    'failed',
+    'done',
+    'done',
+  ]);
+});
+
+test('skips a member that is down, has not started, or advertises the URL of another', async (t) => {
+  for (const secondUrls of [() => [DOWN], () => [], (urls: readonly string[]) => [urls[0]!]]) {
+    assert.deepEqual(await defragThree(t, { leader: () => 1n, secondUrls }), {
+      calls: 'defrag 3, read 3, defrag 1, read 1',
+      outcomes: ['failed', 'done', 'done'],
+    });
+  }
+});
+
+test('defragments a member with several URLs once', async (t) => {
+  const { calls } = await defragThree(t, {
+    leader: () => 3n,
+    secondUrls: (urls) => [DOWN, urls[1]!, urls[1]!],
+  });
+  assert.equal(calls, 'defrag 1, read 1, defrag 2, read 2, defrag 3, read 3');
+});
