@@ -50,7 +50,7 @@ try {
     const path = join(scratch(scope), 'db');
     writeDatabase(path, keyCount);
     const urls = ['--listen-client-urls=http://127.0.0.1:0', '--advertise-client-urls=http://127.0.0.1:2379'];
-    const { child, endpoint, ended } = await serveInChild(scope, [path, ...urls]);
+    const { child, endpoint, ended } = await serveInChild(scope, [path, '--emulate=3.7', ...urls]);
     const get = ['get', '/bench/', '--prefix', `--endpoints=${endpoint}`, '--command-timeout=10m'];
     const ours = { file: process.execPath, args: [join(projectRoot(), 'bin/etcdkit.js'), 'ctl'] };
     const tools = [

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
 import { COMMAND_NAMES, commandsOf, FIRST_WORDS, loadCommands, NOUNS } from '../../src/cli/commands.ts';
+import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
+import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
 import { type Flags, flagValues } from '../../src/cli/flags.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/cli/shared-flags.ts';
 import { ROOT } from './program.ts';
@@ -67,7 +69,9 @@ test('every default is a valid value', () => {
 });
 
 test('messages name only flags that exist', () => {
-  const names = new Set(allFlags.map(([name]) => name));
+  const names = new Set(
+    [...tables, CTL_FLAGS, ...CTL_COMMANDS.map(({ flags }) => flags)].flatMap(Object.keys),
+  );
   const folder = join(ROOT, 'src', 'cli');
   for (const path of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
     if (!path.endsWith('.ts')) continue;

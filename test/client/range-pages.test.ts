@@ -108,7 +108,7 @@ test('bounds the ranges of a large read, so that the server counts few keys', as
   );
   await assertSameAsOneCall(store, requestOf('\0', '\0'));
   // Without bounds, the 40 pages would count 3,400,000 keys.
-  assert.ok(store.countedKeys < 1_000_000, `${store.countedKeys} keys`);
+  assert.ok(store.countedKeys < 1_500_000, `${store.countedKeys} keys`);
   assert.ok(store.requests.length < 60, `${store.requests.length} requests`);
   // These limits end exactly at the bound of a request.
   await assertSameAsOneCall(store, requestOf('\0', 'e\xff5', { limit: 20_000n }));

@@ -25,7 +25,7 @@ import { parseGoInt } from './words.ts';
 
 const GET_FLAGS = {
   ...GET_SYNTAX.flags,
-  stream: { kind: 'boolean', text: 'Read with one RangeStream call; needs etcd 3.7 or etcdkit serve' },
+  stream: { kind: 'boolean', text: 'Read with one RangeStream call; needs etcd 3.7' },
 } as const;
 
 export const KV_COMMANDS: readonly CtlCommand[] = [
@@ -40,6 +40,8 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
       ['put /app/config < config.json', 'store a file'],
     ],
     async run(call) {
+      // A password precedes the value in stdin.
+      await call.client();
       const responsePut = await call.request('Put', await putRequestOf(call, call.stdin));
       call.display.response(putResponse, responsePut, operationViews(call.display, { responsePut }));
     },

@@ -1,27 +1,20 @@
 // Covers the behaviour that etcdctl 3.6 does not have. `test/oracle/ctl-*.test.ts` compares the rest with it.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { ProgramRuns } from '../../support/program-runs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { serveAt } from '../../support/served.ts';
 
-let stop = async (): Promise<void> => {};
-after(() => stop());
-const folder = scratch({ after });
-const { server, endpoint } = await serveAt(join(folder, 'member'));
-const runs = await ProgramRuns.start(join(folder, 'runs'));
-stop = async () => {
-  runs.stop();
-  await server.stop(1000);
-};
+let served: Awaited<ReturnType<typeof serveAt>>;
+let runs: ProgramRuns;
 
 async function run(
   line: string,
   options: { input?: string; programPath?: string; variables?: Record<string, string> } = {},
 ): Promise<{ exitCode: number; stdout: string; stderr: string }> {
   const variables = {
-    ETCDCTL_ENDPOINTS: endpoint,
+    ETCDCTL_ENDPOINTS: served.endpoint,
     ETCDCTL_COMMAND_TIMEOUT: '1m',
     PATH: process.env['PATH']!,
     ...options.variables,
@@ -34,82 +27,97 @@ async function run(
   return { exitCode, stdout: stdout.toString('latin1'), stderr };
 }
 
-test('runs as etcdctl, and after flags or a prefix of its name', async () => {
-  assert.equal((await run('put ctl ct', { programPath: '/usr/bin/etcdctl' })).stdout, 'OK\n');
-  for (const line of ['ctl get ctl', 'ct get ctl', '-w simple ctl get ctl'])
-    assert.deepEqual(await run(line), { exitCode: 0, stdout: 'ctl\nct\n', stderr: '' });
-});
-
-test('get --stream prints the same as get', async () => {
-  const puts = Array.from({ length: 100 }, (_, at) => `put s/${at} ${at}\n`);
-  await run('ctl txn', { input: `\n${puts.join('')}\n\n` });
-  assert.equal((await run('ctl get s/ --prefix --stream')).stdout.split('\n').length, 201);
-  for (const flags of [
-    '-w simple',
-    '-w json',
-    '-w protobuf',
-    '-w fields --limit 70',
-    '-w fields --count-only',
-    '-w json --rev 1',
-    '--rev 999',
-  ])
-    assert.deepEqual(
-      await run(`ctl get s/ --prefix --stream ${flags}`),
-      await run(`ctl get s/ --prefix ${flags}`),
-    );
-});
-
-test('the flags of watch -i are the defaults of its lines', async () => {
-  const { exitCode, stderr } = await run('ctl watch -i --prefix', {
-    input: 'watch a b\nwatch a b --prefix=false\n',
+describe('ctl', () => {
+  after(async () => {
+    runs.stop();
+    await served.server.stop(1000);
   });
-  assert.equal(exitCode, 3);
-  assert.match(stderr, /^Invalid command watch a b \(`range_end`[^\n]*\nError: error reading/);
-});
+  const folder = scratch({ after });
+  before(async () => {
+    served = await serveAt(join(folder, 'member'), { emulate: '3.7' });
+    runs = await ProgramRuns.start(join(folder, 'runs'));
+  });
 
-test('names the reason for a missed deadline', async () => {
-  const variables = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', ETCDCTL_COMMAND_TIMEOUT: '300ms' };
-  const { exitCode, stderr } = await run('ctl get a', { variables });
-  assert.equal(exitCode, 1);
-  assert.match(
-    stderr,
-    /^Error: context deadline exceeded\n {2}hint: the last attempt failed: .*127\.0\.0\.1:1/,
-  );
-});
+  test('runs as etcdctl, and after flags or a prefix of its name', async () => {
+    assert.equal((await run('put ctl ct', { programPath: '/usr/bin/etcdctl' })).stdout, 'OK\n');
+    for (const line of ['ctl get ctl', 'ct get ctl', '-w simple ctl get ctl'])
+      assert.deepEqual(await run(line), { exitCode: 0, stdout: 'ctl\nct\n', stderr: '' });
+  });
 
-test('rejects invalid variables, unknown commands and malformed comparisons', async () => {
-  assert.equal((await run('ctl get a', { variables: { ETCDCTL_DIAL_TIMEOUT: 'soon' } })).exitCode, 1);
-  assert.match(
-    (await run('ctl wacth a')).stderr,
-    /^Error: unknown command "wacth" for "etcdkit ctl"\n.*could be watch/,
-  );
-  assert.equal((await run('ctl txn', { input: 'mod("a") >= "1"\n\n\n\n' })).exitCode, 3);
-  assert.equal((await run('ctl watch a b c')).exitCode, 128);
-});
+  test('get --stream prints the same as get', async () => {
+    const puts = Array.from({ length: 100 }, (_, at) => `put s/${at} ${at}\n`);
+    await run('ctl txn', { input: `\n${puts.join('')}\n\n` });
+    assert.equal((await run('ctl get s/ --prefix --stream')).stdout.split('\n').length, 201);
+    for (const flags of [
+      '-w simple',
+      '-w json',
+      '-w protobuf',
+      '-w fields --limit 70',
+      '-w fields --count-only',
+      '-w json --rev 1',
+      '--rev 999',
+    ])
+      assert.deepEqual(
+        await run(`ctl get s/ --prefix --stream ${flags}`),
+        await run(`ctl get s/ --prefix ${flags}`),
+      );
+  });
 
-test('--debug hides passwords', async () => {
-  const { stderr } = await run('ctl get a --debug --user root:secret --password secret');
-  assert.match(stderr, /^ETCDCTL_USER=root:\*\*\*$/m);
-  assert.doesNotMatch(stderr, /secret/);
-});
+  test('the flags of watch -i are the defaults of its lines', async () => {
+    const { exitCode, stderr } = await run('ctl watch -i --prefix', {
+      input: 'watch a b\nwatch a b --prefix=false\n',
+    });
+    assert.equal(exitCode, 3);
+    assert.match(stderr, /^Invalid command watch a b \(`range_end`[^\n]*\nError: error reading/);
+  });
 
-test('reads the password and then the value from one input', async () => {
-  await run('ctl put p --user root', { input: 'secret\nvalue\n' });
-  assert.equal((await run('ctl get p')).stdout, 'p\nvalue\n\n');
-});
+  test('names the reason for a missed deadline', async () => {
+    const variables = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', ETCDCTL_COMMAND_TIMEOUT: '300ms' };
+    const { exitCode, stderr } = await run('ctl get a', { variables });
+    assert.equal(exitCode, 1);
+    assert.match(
+      stderr,
+      /^Error: context deadline exceeded\n {2}hint: the last attempt failed: .*127\.0\.0\.1:1/,
+    );
+  });
 
-test('prints help under the name that it was called by', async () => {
-  assert.match((await run('ctl')).stdout, /^etcdkit ctl <command>[^]*etcdkit ctl put +Set the value/);
-  assert.match((await run('help ctl get')).stdout, /^etcdkit ctl get <key>[^]*--stream[^]*--command-timeout/);
-  assert.match((await run('del -h', { programPath: 'etcdctl' })).stdout, /^etcdctl del <key>/);
-});
+  test('rejects invalid variables, unknown commands and malformed comparisons', async () => {
+    assert.equal((await run('ctl get a', { variables: { ETCDCTL_DIAL_TIMEOUT: 'soon' } })).exitCode, 1);
+    assert.match(
+      (await run('ctl wacth a')).stderr,
+      /^Error: unknown command "wacth" for "etcdkit ctl"\n.*could be watch/,
+    );
+    assert.equal((await run('ctl txn', { input: 'mod("a") >= "1"\n\n\n\n' })).exitCode, 3);
+    assert.equal((await run('ctl watch a b c')).exitCode, 128);
+  });
 
-test('completes commands, flags and values', async () => {
-  const complete = async (line: string, programPath = 'etcdkit'): Promise<string[]> =>
-    (await run(`__complete --current=${line}`, { programPath })).stdout.match(/^[^\t\n]+/gm)!;
-  assert.deepEqual(await complete('ct'), ['words', 'ctl']);
-  assert.deepEqual(await complete('wa ctl'), ['words', 'watch']);
-  assert.deepEqual(await complete('--pre get', 'etcdctl'), ['words', '--prefix']);
-  assert.deepEqual(await complete('--order=D ctl get'), ['words', '--order=DESCEND']);
-  assert.deepEqual(await complete(' ctl --cacert'), ['files']);
+  test('--debug hides passwords', async () => {
+    const { stderr } = await run('ctl get a --debug --user root:secret --password secret');
+    assert.match(stderr, /^ETCDCTL_USER=root:\*\*\*$/m);
+    assert.doesNotMatch(stderr, /secret/);
+  });
+
+  test('reads the password and then the value from one input', async () => {
+    await run('ctl put p --user root', { input: 'secret\nvalue\n' });
+    assert.equal((await run('ctl get p')).stdout, 'p\nvalue\n\n');
+  });
+
+  test('prints help under the name that it was called by', async () => {
+    assert.match((await run('ctl')).stdout, /^etcdkit ctl <command>[^]*etcdkit ctl put +Set the value/);
+    assert.match(
+      (await run('help ctl get')).stdout,
+      /^etcdkit ctl get <key>[^]*--stream[^]*--command-timeout/,
+    );
+    assert.match((await run('del -h', { programPath: 'etcdctl' })).stdout, /^etcdctl del <key>/);
+  });
+
+  test('completes commands, flags and values', async () => {
+    const complete = async (line: string, programPath = 'etcdkit'): Promise<string[]> =>
+      (await run(`__complete --current=${line}`, { programPath })).stdout.match(/^[^\t\n]+/gm)!;
+    assert.deepEqual(await complete('ct'), ['words', 'ctl']);
+    assert.deepEqual(await complete('wa ctl'), ['words', 'watch']);
+    assert.deepEqual(await complete('--pre get', 'etcdctl'), ['words', '--prefix']);
+    assert.deepEqual(await complete('--order=D ctl get'), ['words', '--order=DESCEND']);
+    assert.deepEqual(await complete(' ctl --cacert'), ['files']);
+  });
 });
