@@ -73,7 +73,7 @@ function startTool(t: TestContext, tool: Tool, args: string[], endpoints: string
 async function startSite(t: TestContext, version: Version): Promise<Site> {
   const folder = scratch(t);
   // The strict check rejects a change of membership in the first five seconds.
-  const args = ['--strict-reconfig-check=false', '--election-timeout=2000'];
+  const args = ['--strict-reconfig-check=false'];
   const servers = await startCluster(
     version,
     ['a', 'b', 'c'].map((name) => ({ name, args, dataDir: join(folder, name) })),
@@ -164,7 +164,7 @@ async function playLearner(site: Site, tool: Tool, format: string): Promise<unkn
 }
 
 async function checkMembership(t: TestContext, site: Site, version: Version): Promise<void> {
-  for (const format of ['simple', 'json'])
+  for (const format of isSoak ? ['simple', 'json'] : ['simple'])
     assert.deepEqual(await playLearner(site, 'ctl', format), await playLearner(site, 'etcdctl', format));
   const ports = await freeMemberPorts();
   const { stdout } = await site.run('ctl', `member add d --learner --peer-urls ${peerUrlOf(ports)}`);

@@ -23,6 +23,14 @@ interface Entry {
   expired: string;
 }
 
+/** Turns SIGINT and SIGTERM into an abort. Repeated signals do not exit, which would free a lock that is still in use. */
+function catchSignals(): Disposable & { signal: AbortSignal } {
+const controller = new AbortController();
+const abort = (): void => controller.abort();
+process.on('SIGINT', abort).on('SIGTERM', abort);
+return { signal: controller.signal, [Symbol.dispose]: () => void process.off('SIGINT', abort).off('SIGTERM', abort) };
+}
+
 function showKey(display: Display, response: RangeResponse): void {
   display.response(rangeResponse, response, operationViews(display, { responseRange: response }));
 }
@@ -35,9 +43,9 @@ async function whileHolding(
 ): Promise<void> {
   const client = await call.client();
   const { Contender, SessionExpiredError } = await import('../../client/contest.ts');
-  const { signal } = await call.context();
   const { id } = await client.call('LeaseGrant', { ttl: BigInt(ttl) });
-  const contender = new Contender(client, encodeString(name), id, signal!);
+ using stop = catchSignals();
+  const contender = new Contender(client, encodeString(name), id, stop.signal);
   try {
     await hold(await contender.win(encodeString(value)), contender);
   } catch (error) {
@@ -82,7 +90,9 @@ async function runLocked(
 }
 
 async function observe(call: CtlCall, name: string): Promise<void> {
-  const [client, signal] = [await call.client(), (await call.context()).signal!];
+  const client = await call.client();
+using stop = catchSignals();
+const { signal } = stop;
   const { leadersOf } = await import('../../client/contest.ts');
   try {
     for await (const leader of leadersOf(client, encodeString(name), signal)) {
