@@ -65,10 +65,7 @@ const MEMBERS: (GridRow | string)[] = [
     ' a --peer-urls b',
     ' a --peer-urls http://b',
     ' a --peer-urls http://127.0.0.1:2380',
-  ].map((rest): GridRow => ({
-    args: `member add${rest}`,
-    except: rest.endsWith('2380') ? ['etcdkit serve'] : [],
-  })),
+  ].map((rest) => `member add${rest}`),
   ...['remove', 'promote', 'update --peer-urls http://a:1'].flatMap((verb) =>
     ['', ' xyz', ' +1', ' 10000000000000000', ' 1'].map((id) => `member ${verb}${id}`),
   ),
@@ -170,6 +167,10 @@ const ACCESS: (GridRow | string)[] = [
   'role get root --user root:first',
   'role list -w fields --user a:b --password c',
   { args: 'endpoint health --user u:p:q', mask: [TOOK] },
+'endpoint health --user u:wrong -w json',
+'endpoint status --user u:wrong',
+{ args: 'endpoint status --cluster --user u:wrong', isCodeOnly: true },
+'defrag --cluster --user u:wrong',
   { args: 'snapshot save {folder}/denied.db --user u:p:q', isCodeOnly: true },
   { args: 'user passwd root --interactive=false --user root:first', input: 'second' },
   'auth disable --user root:first',
@@ -191,6 +192,7 @@ const CONTESTS: (GridRow | string)[] = [
     mask: [LEASE_ID],
   },
   { args: ['lock', 'l', '--', 'sh', '-c', 'kill $$'], isCodeOnly: true },
+// `until` gives the command its own process, which receives the signals.
   { args: ['lock', 'l', '--', 'sh', '-c', 'kill $PPID; sleep 0.1; kill $PPID; sleep 0.1; echo held'], until: /never/ },
   { args: 'lock l no-such-program', isCodeOnly: true },
   'lock l echo held',

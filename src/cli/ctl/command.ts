@@ -17,8 +17,11 @@ export interface CtlCall<F extends Flags = typeof CTL_FLAGS> extends CtlArgument
   environment: Readonly<Record<string, string | undefined>>;
   stdin: CtlInput;
   display: Display;
-  /** Returns the client, which is closed after the command. Its unary calls default to `--command-timeout`. */
-  client(): Promise<Client>;
+  /**
+   * Returns the client, which is closed after the command. Its unary calls default to `--command-timeout`. With
+   * `defersLogin`, a failed login is an error of the first call instead of this method.
+   */
+  client(options?: { defersLogin: boolean }): Promise<Client>;
   /** Sends one request with the client, within `--max-request-bytes`. */
   request<M extends UnaryMethod>(
     method: M,

@@ -14,14 +14,14 @@ const PING_INTERVAL_MS_MIN = 10_000;
 /** The longest delay of a timer. It stands for a limit that is turned off. */
 const NEVER_MS = 2 ** 31 - 1;
 
-/** Returns a client that has logged in, if there is a user. Otherwise its first call connects. */
-export async function openClient(flags: Settings, stdin: CtlInput): Promise<Client> {
+/** Returns a client that has logged in, if there is a user and not `defersLogin`. Otherwise its first call connects. */
+export async function openClient(flags: Settings, stdin: CtlInput, defersLogin = false): Promise<Client> {
   const options = await clientOptions(flags, stdin);
   const { Client } = await import('../../client/client.ts');
   let client: Client | undefined;
   try {
     client = new Client(options);
-    if (options.user) await client.connect({ timeoutMs: options.dialTimeoutMs });
+    if (options.user && !defersLogin) await client.connect({ timeoutMs: options.dialTimeoutMs });
     return client;
   } catch (error) {
     await client?.close();

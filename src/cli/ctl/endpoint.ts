@@ -46,7 +46,7 @@ async function askEach<M extends UnaryMethod>(
   method: M,
   request: RequestOf<M>,
 ): Promise<{ answers: Answer<M>[]; errors: unknown[] }> {
-  const client = await call.client();
+  const client = await call.client({ defersLogin: call.flags.cluster });
   const endpoints = await endpointsOf(client, call);
   const results = await Promise.allSettled(
     endpoints.map(async (endpoint) => ({ ...(await client.at(endpoint).call(method, request)), endpoint })),
@@ -68,7 +68,12 @@ async function askEach<M extends UnaryMethod>(
 const jsonList = (items: readonly ReportValue[]): string => jsonLine(items.length === 0 ? null : items);
 
 /** Checks that the member can read through the quorum, and that there are no alarms. */
-async function healthOf(client: Client, endpoint: string, timeoutMs: number): Promise<Health> {
+async function healthOf(client: Client, endpoint: string, { flags }: Call): Promise<Health> {
+try {
+if (flags.user) await client.at(endpoint).connect({ timeoutMs: flags['dial-timeout'] || undefined });
+} catch (cause) {
+return { endpoint, took: '', error: ctlErrorText(cause as Error) };
+}
   const began = performance.now();
   let error = '';
   try {
@@ -81,7 +86,7 @@ async function healthOf(client: Client, endpoint: string, timeoutMs: number): Pr
   const tookMs = performance.now() - began;
   error ||= await client
     .at(endpoint)
-    .call('Alarm', { action: ALARM_ACTION.get }, { timeoutMs: timeoutMs - tookMs })
+    .call('Alarm', { action: ALARM_ACTION.get }, { timeoutMs: flags['command-timeout'] - tookMs })
     .then(
       ({ alarms }) =>
         alarms.length === 0
@@ -195,10 +200,10 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
     flags: FLAGS,
     examples: [['endpoint health --cluster', 'check all members']],
     async run(call) {
-      const client = await call.client();
+      const client = await call.client({ defersLogin: true });
       const endpoints = await endpointsOf(client, call);
       const list = await Promise.all(
-        endpoints.map((endpoint) => healthOf(client, endpoint, call.flags['command-timeout'])),
+        endpoints.map((endpoint) => healthOf(client, endpoint, call)),
       );
       showHealth(call.display, list);
       if (list.some(({ error }) => error)) throw new CtlError('failed', 'unhealthy cluster');

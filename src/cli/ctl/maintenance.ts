@@ -65,7 +65,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     },
     examples: [['defrag --cluster', 'shrink the database of every member']],
     async run(call) {
-      const client = await call.client();
+      const client = await call.client({ defersLogin: call.flags.cluster });
       const { defragEndpoints, defragMembers } = await import('../../ops/cluster/defrag-members.ts');
       const outcomes = call.flags.cluster
         ? defragMembers(client, explicitTimeoutMs(call))

@@ -73,10 +73,10 @@ async function runWithClient(
     environment,
     stdin,
     display,
-    client() {
+    client(options) {
       // An unknown format must fail before any request is sent.
       void display.format;
-      return (opening ??= openClient(flags, stdin));
+      return (opening ??= openClient(flags, stdin, options?.defersLogin));
     },
     async request(method, request, options) {
       const client = await call.client();
