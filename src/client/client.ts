@@ -50,6 +50,7 @@ export class Client {
     const attempts = this.#start(method, {
       ...options,
       timeoutMs: options.timeoutMs ?? this.#options.callTimeoutMs,
+      requiresLeader: options.requiresLeader ?? this.#prefersLeader(method, request, options),
     });
     try {
       for (;;) {
@@ -127,6 +128,12 @@ export class Client {
     await Promise.all([this.#pool, ...this.#children.values()].map((each) => each.close()));
   }
 
+  /** Returns whether the call is a read that would wait at a member without a leader, while others could answer. */
+  #prefersLeader(method: MethodName, request: unknown, options: RequestOptions): boolean {
+    const isLinearizable = method === 'Range' && !(request as RequestOf<'Range'>).serializable;
+    return isLinearizable && this.#pool.size > 1 && !(options.failsFast ?? this.#options.failsFast);
+  }
+
   #start(method: MethodName, options: RequestOptions): Attempts {
     return new Attempts(this.#pool, method, {
       ...options,
@@ -142,7 +149,7 @@ function encodeCall<M extends MethodName>(
   const row = API[method];
   return {
     path: row.path,
-    message: (row.request as Message<unknown>).encode(request as MessageInit<unknown>),
+    message: row.request.encode(request as never),
     response: row.response as Message<unknown> as Message<ResponseOf<M>>,
   };
 }

@@ -96,6 +96,21 @@ for (const method of [
   });
 }
 
+test('requires a leader for a linearizable read if there are other members', async (t) => {
+  const asked: unknown[] = [];
+  const note: UnaryHandler = (_, { metadata }) => {
+    asked.push(metadata.get('hasleader'));
+    return EMPTY;
+  };
+  const member = await fakeMember(t, { Range: note, Put: note });
+  const client = clientOf(t, [member, DOWN]);
+  await client.call('Range', {});
+  await client.call('Range', { serializable: true });
+  await client.call('Put', {});
+  await client.at(member.endpoint).call('Range', {});
+  assert.deepEqual(asked, ['true', undefined, undefined, undefined]);
+});
+
 test('repeats a read but not a write after the connection is lost', async (t) => {
   const dropOnce = (name: string) => (): Uint8Array | Promise<never> => {
     if (member.calls.filter((call) => call === name).length > 1) return EMPTY;

@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '../../src/client/client.ts';
 import { decodeEvent, decodeKeyValue, prefixRange } from '../../src/client/kv.ts';
-import { WatchCanceledError } from '../../src/client/watch.ts';
+import { type Watch, WatchCanceledError } from '../../src/client/watch.ts';
+import type { WatchResponse } from '../../src/format/proto/watchpb.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { until } from '../rpc/server-under-test.ts';
 import { scratch } from '../support/scratch.ts';
@@ -20,6 +21,8 @@ const TIMEOUT_MS = 1000;
 const SLACK_MS = 250;
 const WAIT_MS = 90_000;
 const KEYS = prefixRange('load/');
+
+const responsesOf = (watch: Watch): AsyncGenerator<WatchResponse, void> => watch[Symbol.asyncIterator]();
 
 /** Writers, a reader and a watcher that record what the client reports. */
 class Load {
@@ -41,7 +44,7 @@ class Load {
 
   /** Resolves when the watch is confirmed, and starts the calls then. */
   async start(watcher: Client): Promise<void> {
-    const watch = watcher.watch(KEYS, { yieldsCreated: true })[Symbol.asyncIterator]();
+    const watch = responsesOf(watcher.watch(KEYS, { yieldsCreated: true }));
     await watch.next();
     const follow = async (): Promise<void> => {
       for await (const { header, events } of watch) {
@@ -184,9 +187,7 @@ for (const version of isSoak ? BUILT_VERSIONS : (['3.6'] as const)) {
       await client.call('UserAdd', user);
       await client.call('UserGrantRole', { user: 'root', role: 'root' });
       await client.call('AuthEnable', {});
-      const watch = client
-        .watch({ ...KEYS, startRevision: 2n, fragment: true, prevKv: true })
-        [Symbol.asyncIterator]();
+      const watch = responsesOf(client.watch({ ...KEYS, startRevision: 2n, fragment: true, prevKv: true }));
       for (let i = 0; i < 8; i++) {
         // A change of the password invalidates the user's tokens.
         await client.call('UserChangePassword', user);
@@ -203,10 +204,7 @@ for (const version of isSoak ? BUILT_VERSIONS : (['3.6'] as const)) {
 
       await client.call('Compact', { revision: BigInt(header!.revision) });
       await assert.rejects(
-        client
-          .watch({ ...KEYS, startRevision: 2n })
-          [Symbol.asyncIterator]()
-          .next(),
+        responsesOf(client.watch({ ...KEYS, startRevision: 2n })).next(),
         (error) => error instanceof WatchCanceledError && error.response.compactRevision === header!.revision,
       );
       const { id } = await client.call('LeaseGrant', { ttl: 600n });
