@@ -167,10 +167,10 @@ const ACCESS: (GridRow | string)[] = [
   'role get root --user root:first',
   'role list -w fields --user a:b --password c',
   { args: 'endpoint health --user u:p:q', mask: [TOOK] },
-'endpoint health --user u:wrong -w json',
-'endpoint status --user u:wrong',
-{ args: 'endpoint status --cluster --user u:wrong', isCodeOnly: true },
-'defrag --cluster --user u:wrong',
+  'endpoint health --user u:wrong -w json',
+  'endpoint status --user u:wrong',
+  { args: 'endpoint status --cluster --user u:wrong', isCodeOnly: true },
+  'defrag --cluster --user u:wrong',
   { args: 'snapshot save {folder}/denied.db --user u:p:q', isCodeOnly: true },
   { args: 'user passwd root --interactive=false --user root:first', input: 'second' },
   'auth disable --user root:first',
@@ -192,8 +192,11 @@ const CONTESTS: (GridRow | string)[] = [
     mask: [LEASE_ID],
   },
   { args: ['lock', 'l', '--', 'sh', '-c', 'kill $$'], isCodeOnly: true },
-// `until` gives the command its own process, which receives the signals.
-  { args: ['lock', 'l', '--', 'sh', '-c', 'kill $PPID; sleep 0.1; kill $PPID; sleep 0.1; echo held'], until: /never/ },
+  // `until` gives the command its own process, which receives the signals.
+  {
+    args: ['lock', 'l', '--', 'sh', '-c', 'kill $PPID; sleep 0.1; kill $PPID; sleep 0.1; echo held'],
+    until: /never/,
+  },
   { args: 'lock l no-such-program', isCodeOnly: true },
   'lock l echo held',
   'get l --prefix -w json',

@@ -69,11 +69,11 @@ const jsonList = (items: readonly ReportValue[]): string => jsonLine(items.lengt
 
 /** Checks that the member can read through the quorum, and that there are no alarms. */
 async function healthOf(client: Client, endpoint: string, { flags }: Call): Promise<Health> {
-try {
-if (flags.user) await client.at(endpoint).connect({ timeoutMs: flags['dial-timeout'] || undefined });
-} catch (cause) {
-return { endpoint, took: '', error: ctlErrorText(cause as Error) };
-}
+  try {
+    if (flags.user) await client.at(endpoint).connect({ timeoutMs: flags['dial-timeout'] || undefined });
+  } catch (cause) {
+    return { endpoint, took: '', error: ctlErrorText(cause as Error) };
+  }
   const began = performance.now();
   let error = '';
   try {
@@ -202,9 +202,7 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
     async run(call) {
       const client = await call.client({ defersLogin: true });
       const endpoints = await endpointsOf(client, call);
-      const list = await Promise.all(
-        endpoints.map((endpoint) => healthOf(client, endpoint, call)),
-      );
+      const list = await Promise.all(endpoints.map((endpoint) => healthOf(client, endpoint, call)));
       showHealth(call.display, list);
       if (list.some(({ error }) => error)) throw new CtlError('failed', 'unhealthy cluster');
     },

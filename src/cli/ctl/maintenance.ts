@@ -66,7 +66,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     examples: [['defrag --cluster', 'shrink the database of every member']],
     async run(call) {
       const client = await call.client({ defersLogin: call.flags.cluster });
-      const { defragEndpoints, defragMembers } = await import('../../ops/cluster/defrag-members.ts');
+      const { defragEndpoints, defragMembers } = await import('../../client/defrag-members.ts');
       const outcomes = call.flags.cluster
         ? defragMembers(client, explicitTimeoutMs(call))
         : defragEndpoints(client);
@@ -107,13 +107,9 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
       const { serverVersion } = await fetchSnapshot(options, { ...context, signal }).catch(
         (error: unknown) => {
           if (!(error instanceof ToolError)) throw error;
-          const isLate = error.code === 'interrupted' && deadline[0]?.aborted;
-          throw new CtlError('interrupted', isLate ? 'context deadline exceeded' : error.message, {
-            cause: error,
-            ...(error.hint && { hint: error.hint }),
-          });
-        },
-      );
+          if (error.code === 'interrupted' && deadline[0]?.aborted) throw new CtlError('interrupted', 'context deadline exceeded');
+throw new CtlError('interrupted', error.message, { cause: error, ...(error.hint && { hint: error.hint }) });
+});
       writeOut(lines(`Snapshot saved at ${output}`, serverVersion ? `Server version ${serverVersion}` : []));
     },
   }),
