@@ -56,7 +56,6 @@ try {
     const tools = [
       { label: 'one key', ...ours, flags: ['--limit=1'] },
       { label: 'ctl', ...ours, flags: [] },
-      { label: 'ctl -w json', ...ours, flags: ['-w', 'json'] },
       { label: 'ctl --stream', ...ours, flags: ['--stream'] },
     ];
     if (keyCount <= ETCDCTL_KEYS_MAX && !skipReason('3.6')) {

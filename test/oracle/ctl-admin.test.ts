@@ -191,7 +191,10 @@ const CONTESTS: (GridRow | string)[] = [
     mask: [LEASE_ID],
   },
   { args: ['lock', 'l', '--', 'sh', '-c', 'kill $$'], isCodeOnly: true },
-  { args: ['lock', 'l', '--', 'sh', '-c', 'kill $PPID; sleep 0.1; kill $PPID; sleep 0.1; echo held'], until: /never/ },
+  {
+    args: ['lock', 'l', '--', 'sh', '-c', 'kill $PPID; sleep 0.1; kill $PPID; sleep 0.1; echo held'],
+    until: /never/,
+  },
   { args: 'lock l no-such-program', isCodeOnly: true },
   'lock l echo held',
   'get l --prefix -w json',

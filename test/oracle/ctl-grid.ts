@@ -13,7 +13,7 @@ import { ProgramRuns } from '../support/program-runs.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { program, skipReason } from './cache.ts';
-import { type EtcdServer, QUICK, startEtcd } from './server.ts';
+import { type EtcdServer, QUICK, startEtcd, type StartOptions } from './server.ts';
 import { endAfter, isSoak, startSubject } from './subject.ts';
 import { toolEnvironment } from './tools.ts';
 
@@ -50,6 +50,8 @@ export interface GridRow {
 export interface Grid {
   rows: readonly (GridRow | string)[];
   serverArgs?: readonly string[];
+  /** Writes files to `{folder}`, and returns further options of the server. */
+  prepare?(folder: string): Promise<Pick<StartOptions, 'args' | 'secure'>>;
   /** Whether the gate runs the grid against every server. The others run against 3.6, and against all in the soak. */
   isSample?: boolean;
 }
@@ -76,10 +78,12 @@ export function testGrid(name: string, grid: Grid): void {
       const sides = [real, await startOurs(t, folder)].map(async (run, side) => {
         const own = join(folder, `side-${side}`);
         mkdirSync(own);
+        const prepared = await grid.prepare?.(own);
         const options = {
+          ...prepared,
           name: 'grid',
           dataDir: join(own, 'data'),
-          args: [...QUICK, ...SAME_IDS, ...(grid.serverArgs ?? [])],
+          args: [...QUICK, ...SAME_IDS, ...(grid.serverArgs ?? []), ...(prepared?.args ?? [])],
         };
         const server = await (target === 'etcdkit serve'
           ? startSubject(options)

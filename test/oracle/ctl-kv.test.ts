@@ -1,5 +1,6 @@
 // Compares `ctl` with etcdctl 3.6 for the key commands and the global flags. docs/ctl.md lists the intended differences.
 import { type GridRow, testGrid } from './ctl-grid.ts';
+import { WHO, writeFiles } from './tls-clients.ts';
 
 const FORMATS = [
   'simple',
@@ -222,5 +223,38 @@ testGrid('global flags and variables', {
     },
     { args: 'get a', env: { ETCDCTL_KEYS_ONLY: 'true' } },
     { args: 'get a -w json', env: { ETCDCTL_WRITE_OUT: 'fields' }, isCodeOnly: true },
+  ],
+});
+
+const CA = '--cacert={folder}/ca.crt';
+const PAIR = '--cert={folder}/client-good.crt --key={folder}/client-good.key';
+
+testGrid('TLS', {
+  async prepare(folder) {
+    const { cert, key, ca } = await writeFiles(folder);
+    return {
+      secure: WHO.good,
+      args: [`--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${ca}`],
+    };
+  },
+  rows: [
+    `put a 1 ${CA} ${PAIR}`,
+    `get a --endpoints={endpoint} ${CA} ${PAIR}`,
+    `get a --endpoints={endpoint} --insecure-skip-tls-verify ${PAIR}`,
+    {
+      args: 'get a',
+      env: {
+        ETCDCTL_CACERT: '{folder}/ca.crt',
+        ETCDCTL_CERT: '{folder}/client-good.crt',
+        ETCDCTL_KEY: '{folder}/client-good.key',
+      },
+    },
+    ...[CA, PAIR, '--endpoints={endpoint}'].map((flags) => `get a --command-timeout=200ms ${flags}`),
+    ...[PAIR.split(' ')[0], PAIR.replace('good.key', 'named.key'), '--cacert={folder}/empty.crl'].map(
+      (flags) => ({
+        args: `get a --command-timeout=200ms ${flags}`,
+        isCodeOnly: true,
+      }),
+    ),
   ],
 });

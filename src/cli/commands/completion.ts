@@ -32,13 +32,17 @@ export const completion = defineCommand({
 });
 
 async function run({ operands, style }: CommandCall): Promise<void> {
-  const shell = operands[0]!;
+  writeOut(completionScript(operands[0]!, style.program));
+}
+
+/** Returns the script that completes `program`. Throws `usage` for an unknown shell. */
+export function completionScript(shell: string, program: string): string {
   const script = SHELLS.get(shell);
   if (!script) {
     const known = [...SHELLS.keys()].join(', ');
     throw new UsageError('usage', `completion supports ${known}, not ${JSON.stringify(shell)}`, {
-      upstream: `invalid argument ${JSON.stringify(shell)} for "${style.program} completion"`,
+      upstream: `invalid argument ${JSON.stringify(shell)} for "${program} completion"`,
     });
   }
-  writeOut(script(style.program));
+  return script(program);
 }

@@ -1,4 +1,5 @@
 /** Creates the client of a `ctl` command from the global flags. */
+import { readFileSync } from 'node:fs';
 import type { Client, ClientOptions } from '../../client/client.ts';
 import { ToolError } from '../../errors.ts';
 import { type FlagValues, flagText } from '../flags.ts';
@@ -36,6 +37,7 @@ export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<C
   for (const name of ['cert', 'key', 'cacert'] as const)
     if (flags[name] === '')
       throw new CtlError('badArguments', `empty string is passed to ${flagText(name)} option`);
+  await checkKeyPair(flags);
   const discovered = flags['discovery-srv'] ? await discoverEndpoints(flags) : [];
   const endpoints = discovered.length > 0 ? discovered : flags.endpoints.map((endpoint) => endpoint.trim());
   if (endpoints.length === 0) throw new CtlError('badConnection', 'etcdclient: no available endpoints');
@@ -57,6 +59,19 @@ export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<C
     user: await loginOf(flags, stdin),
     messageSizeMax: flags['max-recv-bytes'] > 0 ? flags['max-recv-bytes'] : undefined,
   };
+}
+
+/** Rejects a client certificate without its key. Every attempt to connect would fail until the deadline. */
+async function checkKeyPair({ cert, key }: Settings): Promise<void> {
+  if (cert === undefined && key === undefined) return;
+  const pair = `${flagText('cert')} and ${flagText('key')}`;
+  if (cert === undefined || key === undefined) throw new CtlError('badArguments', `${pair} must both be set`);
+  const { createSecureContext } = await import('node:tls');
+  try {
+    createSecureContext({ cert: readFileSync(cert), key: readFileSync(key) });
+  } catch (cause) {
+    throw new CtlError('badArguments', `cannot use ${pair}: ${(cause as Error).message}`, { cause });
+  }
 }
 
 /** Returns the credentials. As in clientv3, an empty name or password means no login. */

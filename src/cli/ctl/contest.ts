@@ -25,10 +25,13 @@ interface Entry {
 
 /** Turns SIGINT and SIGTERM into an abort. Repeated signals do not exit, which would free a lock that is still in use. */
 function catchSignals(): Disposable & { signal: AbortSignal } {
-const controller = new AbortController();
-const abort = (): void => controller.abort();
-process.on('SIGINT', abort).on('SIGTERM', abort);
-return { signal: controller.signal, [Symbol.dispose]: () => void process.off('SIGINT', abort).off('SIGTERM', abort) };
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  process.on('SIGINT', abort).on('SIGTERM', abort);
+  return {
+    signal: controller.signal,
+    [Symbol.dispose]: () => void process.off('SIGINT', abort).off('SIGTERM', abort),
+  };
 }
 
 function showKey(display: Display, response: RangeResponse): void {
@@ -44,7 +47,7 @@ async function whileHolding(
   const client = await call.client();
   const { Contender, SessionExpiredError } = await import('../../client/contest.ts');
   const { id } = await client.call('LeaseGrant', { ttl: BigInt(ttl) });
- using stop = catchSignals();
+  using stop = catchSignals();
   const contender = new Contender(client, encodeString(name), id, stop.signal);
   try {
     await hold(await contender.win(encodeString(value)), contender);
@@ -91,8 +94,8 @@ async function runLocked(
 
 async function observe(call: CtlCall, name: string): Promise<void> {
   const client = await call.client();
-using stop = catchSignals();
-const { signal } = stop;
+  using stop = catchSignals();
+  const { signal } = stop;
   const { leadersOf } = await import('../../client/contest.ts');
   try {
     for await (const leader of leadersOf(client, encodeString(name), signal)) {

@@ -17,7 +17,11 @@ export const CTL_FLAGS = {
     text: 'Wait this long for the response to a request',
   },
   'dial-timeout': { ...CONNECTION_FLAGS['dial-timeout'], default: '2s' },
-  'keepalive-time': { kind: 'duration', default: '2s', text: 'Ping the server after this time without data' },
+  'keepalive-time': {
+    kind: 'duration',
+    default: '2s',
+    text: 'Ping after this time without data, but at least 10s',
+  },
   'keepalive-timeout': {
     kind: 'duration',
     default: '6s',

@@ -1,6 +1,7 @@
 /** The table of `ctl` commands, in the order of the help text. */
 import { AUTH_COMMANDS } from './auth.ts';
 import type { CtlCommand } from './command.ts';
+import { COMPLETION_COMMAND } from './completion.ts';
 import { CONTEST_COMMANDS } from './contest.ts';
 import { ENDPOINT_COMMANDS } from './endpoint.ts';
 import { KV_COMMANDS } from './kv.ts';
@@ -22,6 +23,7 @@ export const CTL_COMMANDS: readonly CtlCommand[] = [
   ...AUTH_COMMANDS,
   ...ROLE_COMMANDS,
   ...CONTEST_COMMANDS,
+  COMPLETION_COMMAND,
 ];
 
 /** Help summary of each word that groups commands, such as `lease`. The empty word stands for `ctl` itself. */

@@ -88,6 +88,7 @@ describe('ctl', () => {
       /^Error: unknown command "wacth" for "etcdkit ctl"\n.*could be watch/,
     );
     assert.equal((await run('ctl txn', { input: 'mod("a") >= "1"\n\n\n\n' })).exitCode, 3);
+    assert.equal((await run('ctl snapshot restore backup.db')).exitCode, 1);
     assert.equal((await run('ctl watch a b c')).exitCode, 128);
   });
 
@@ -114,6 +115,10 @@ describe('ctl', () => {
   test('completes commands, flags and values', async () => {
     const complete = async (line: string, programPath = 'etcdkit'): Promise<string[]> =>
       (await run(`__complete --current=${line}`, { programPath })).stdout.match(/^[^\t\n]+/gm)!;
+    assert.match(
+      (await run('completion bash', { programPath: 'etcdctl' })).stdout,
+      /^complete -F _etcdctl etcdctl$/m,
+    );
     assert.deepEqual(await complete('ct'), ['words', 'ctl']);
     assert.deepEqual(await complete('wa ctl'), ['words', 'watch']);
     assert.deepEqual(await complete('--pre get', 'etcdctl'), ['words', '--prefix']);
