@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromLatin1, latin1 } from '../../src/bytes/order.ts';
 import { rangePages } from '../../src/client/range-pages.ts';
 import { type RangeResponse, rangeResponse } from '../../src/format/proto/kvpb.ts';

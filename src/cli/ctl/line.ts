@@ -1,5 +1,5 @@
 /** Reads a command line of `ctl`, or a line of its input, as cobra does. */
-import { UsageError } from '../../errors.ts';
+import type { UsageError } from '../../errors.ts';
 import { splitArguments, unknownCommand, unknownFlag } from '../argv.ts';
 import { type Flags, type FlagValues, flagValues } from '../flags.ts';
 import { similarNames } from '../suggest.ts';

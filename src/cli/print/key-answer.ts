@@ -30,7 +30,7 @@ export const ANSWER_PRINTERS = {
     end: ({ count }) => void (isCountOnly && writeSoon(`${count}\n`)),
   }),
 
-  json: (_): AnswerSink => {
+  json: (): AnswerSink => {
     let before = ',"kvs":[';
     return {
       begin: (header) => void writeSoon(`{"header":${jsonHeader(header)}`),
