@@ -147,6 +147,7 @@ async function checkLeadership(site: Site): Promise<void> {
 async function playLearner(site: Site, tool: Tool, format: string): Promise<unknown[]> {
   const run = async (line: string): Promise<Result> => {
     const result = await site.run(tool, `member ${line} -w ${format}`);
+    assert.equal(result.code, 0, `${tool} member ${line}: ${result.error}`);
     await settle(site);
     return result;
   };
@@ -155,8 +156,7 @@ async function playLearner(site: Site, tool: Tool, format: string): Promise<unkn
   const hex = id.toString(16);
   if (tool === 'ctl') await assertSame(site, `member list --hex -w ${format}`, /"member_id":"\w+"/g);
   results.push(await run(`update ${hex} --peer-urls http://127.0.0.1:3`), await run(`remove ${hex}`));
-  return results.map(({ stdout, ...rest }) => {
-    assert.equal(rest.code, 0, rest.error);
+  return results.map(({ stdout }) => {
     const text = stdout.replaceAll(new RegExp(` *${hex}|${id}|"member_id":\\d+`, 'g'), '');
     // Members are sorted by id, and the new id is random.
     return text.split(/[,[\]\n"]|(?=\})/).sort();
