@@ -107,9 +107,14 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
       const { serverVersion } = await fetchSnapshot(options, { ...context, signal }).catch(
         (error: unknown) => {
           if (!(error instanceof ToolError)) throw error;
-          if (error.code === 'interrupted' && deadline[0]?.aborted) throw new CtlError('interrupted', 'context deadline exceeded');
-throw new CtlError('interrupted', error.message, { cause: error, ...(error.hint && { hint: error.hint }) });
-});
+          if (error.code === 'interrupted' && deadline[0]?.aborted)
+            throw new CtlError('interrupted', 'context deadline exceeded');
+          throw new CtlError('interrupted', error.message, {
+            cause: error,
+            ...(error.hint && { hint: error.hint }),
+          });
+        },
+      );
       writeOut(lines(`Snapshot saved at ${output}`, serverVersion ? `Server version ${serverVersion}` : []));
     },
   }),
