@@ -151,9 +151,9 @@ async function playLearner(site: Site, tool: Tool, format: string): Promise<unkn
     await settle(site);
     return result;
   };
-// etcd derives the id from the URLs and the current second, and rejects the id of a removed member.
-const fresh = peerUrlOf(await freeMemberPorts());
-const results = [await run(`add d --learner --peer-urls ${fresh},http://127.0.0.1:1`)];
+  // etcd derives the id from the URLs and the current second, and rejects the id of a removed member.
+  const fresh = peerUrlOf(await freeMemberPorts());
+  const results = [await run(`add d --learner --peer-urls ${fresh},http://127.0.0.1:1`)];
   const { id } = (await site.client.call('MemberList', {})).members.find(({ isLearner }) => isLearner)!;
   const hex = id.toString(16);
   if (tool === 'ctl') await assertSame(site, `member list --hex -w ${format}`, /"member_id":"\w+"/g);
