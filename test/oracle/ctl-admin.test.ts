@@ -1,5 +1,6 @@
 // Compares `ctl` with etcdctl 3.6 for the administrative commands. docs/ctl.md lists the intended differences.
-import { type GridRow, testGrid } from './ctl-grid.ts';
+import { test } from 'node:test';
+import { type Grid, type GridRow, gridTests } from './ctl-grid.ts';
 
 const FORMATS = ['simple', 'json', 'fields', 'table', 'json --hex', 'fields --hex'];
 const TOOK = /[\d.]+[µmÂ]+s\b|[\d.]+s\b/;
@@ -219,6 +220,10 @@ const SAMPLE: (GridRow | string)[] = [
   'role add r -w json',
   'lock l echo held',
 ];
+
+function testGrid(name: string, grid: Grid): void {
+  for (const definition of gridTests(name, grid)) test(...definition);
+}
 
 testGrid('one command of each service', { rows: SAMPLE, isSample: true });
 testGrid('leases', { rows: LEASES });

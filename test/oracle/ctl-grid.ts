@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import type { TestContext, TestOptions } from 'node:test';
 import { ProgramRuns } from '../support/program-runs.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
@@ -64,47 +64,54 @@ interface Result {
 
 type Run = (args: string[], env: Record<string, string>, row: GridRow) => Promise<Result>;
 
-/** Defines one test for each server. */
-export function testGrid(name: string, grid: Grid): void {
+/** The arguments of `test`. */
+type GridTest = [title: string, options: TestOptions, run: (t: TestContext) => Promise<void>];
+
+/** Yields one test for each server. The test file defines them, because the runner attributes a test to its caller. */
+export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
   for (const target of grid.isSample || isSoak ? TARGETS : TARGETS.slice(0, 1)) {
     const skip = skipReason('3.6') || (target !== 'etcdkit serve' && skipReason(target));
-    test(`ctl matches etcdctl against ${target}: ${name}`, { skip, timeout: 300_000 }, async (t) => {
-      const rows = grid.rows
-        .map((row): GridRow => (typeof row === 'string' ? { args: row } : row))
-        .filter(({ except }) => !except?.includes(target));
-      const folder = scratch(t);
-      const { file, args: leading } = program('3.6', 'etcdctl');
-      const real: Run = (args, env, row) => runProcess(file, [...leading, ...args], env, row);
-      const sides = [real, await startOurs(t, folder)].map(async (run, side) => {
-        const own = join(folder, `side-${side}`);
-        mkdirSync(own);
-        const prepared = await grid.prepare?.(own);
-        const options = {
-          ...prepared,
-          name: 'grid',
-          dataDir: join(own, 'data'),
-          args: [...QUICK, ...SAME_IDS, ...(grid.serverArgs ?? []), ...(prepared?.args ?? [])],
-        };
-        const server = await (target === 'etcdkit serve'
-          ? startSubject(options)
-          : startEtcd(target, options));
-        endAfter(t, () => server);
-        return playRows(rows, run, server, own);
-      });
-      await Promise.allSettled(sides);
-      const [theirs, ours] = await Promise.all(sides);
-      const different = rows.flatMap(({ args, input }, at) =>
-        JSON.stringify(theirs![at]) === JSON.stringify(ours![at])
-          ? []
-          : [{ args, input, etcdctl: theirs![at], ctl: ours![at] }],
-      );
-      assert.deepEqual(different.slice(0, DIFFERENCES_SHOWN), [], `${different.length} rows differ`);
-      assert.ok(
-        theirs!.some(({ code }) => code === 0),
-        'no row succeeded',
-      );
-      t.diagnostic(`${rows.length} rows`);
-    });
+    yield [
+      `ctl matches etcdctl against ${target}: ${name}`,
+      { skip, timeout: 300_000 },
+      async (t) => {
+        const rows = grid.rows
+          .map((row): GridRow => (typeof row === 'string' ? { args: row } : row))
+          .filter(({ except }) => !except?.includes(target));
+        const folder = scratch(t);
+        const { file, args: leading } = program('3.6', 'etcdctl');
+        const real: Run = (args, env, row) => runProcess(file, [...leading, ...args], env, row);
+        const sides = [real, await startOurs(t, folder)].map(async (run, side) => {
+          const own = join(folder, `side-${side}`);
+          mkdirSync(own);
+          const prepared = await grid.prepare?.(own);
+          const options = {
+            ...prepared,
+            name: 'grid',
+            dataDir: join(own, 'data'),
+            args: [...QUICK, ...SAME_IDS, ...(grid.serverArgs ?? []), ...(prepared?.args ?? [])],
+          };
+          const server = await (target === 'etcdkit serve'
+            ? startSubject(options)
+            : startEtcd(target, options));
+          endAfter(t, () => server);
+          return playRows(rows, run, server, own);
+        });
+        await Promise.allSettled(sides);
+        const [theirs, ours] = await Promise.all(sides);
+        const different = rows.flatMap(({ args, input }, at) =>
+          JSON.stringify(theirs![at]) === JSON.stringify(ours![at])
+            ? []
+            : [{ args, input, etcdctl: theirs![at], ctl: ours![at] }],
+        );
+        assert.deepEqual(different.slice(0, DIFFERENCES_SHOWN), [], `${different.length} rows differ`);
+        assert.ok(
+          theirs!.some(({ code }) => code === 0),
+          'no row succeeded',
+        );
+        t.diagnostic(`${rows.length} rows`);
+      },
+    ];
   }
 }
 

@@ -1,5 +1,6 @@
 // Compares `ctl` with etcdctl 3.6 for the key commands and the global flags. docs/ctl.md lists the intended differences.
-import { type GridRow, testGrid } from './ctl-grid.ts';
+import { test } from 'node:test';
+import { type Grid, type GridRow, gridTests } from './ctl-grid.ts';
 import { WHO, writeFiles } from './tls-clients.ts';
 
 const FORMATS = [
@@ -42,6 +43,10 @@ const MANY = Array.from({ length: 6 }, (_, batch) => {
   );
   return txn(`\n${puts.join('')}\n\n`);
 });
+
+function testGrid(name: string, grid: Grid): void {
+  for (const definition of gridTests(name, grid)) test(...definition);
+}
 
 testGrid('a sample of all key commands', {
   isSample: true,
