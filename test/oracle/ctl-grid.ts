@@ -9,13 +9,14 @@ import { mkdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext, TestOptions } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { ProgramRuns } from '../support/program-runs.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { program, skipReason } from './cache.ts';
 import { type EtcdServer, QUICK, startEtcd, type StartOptions } from './server.ts';
 import { endAfter, isSoak, startSubject } from './subject.ts';
-import { toolEnvironment } from './tools.ts';
+import { etcdctl, succeeded, toolEnvironment } from './tools.ts';
 
 const TARGETS = ['3.6', '3.5', '3.7', 'etcdkit serve'] as const;
 type Target = (typeof TARGETS)[number];
@@ -95,6 +96,8 @@ export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
             ? startSubject(options)
             : startEtcd(target, options));
           endAfter(t, () => server);
+          if (rows.some(({ args }) => /\b(?:snapshot|status)\b/.test(String(args))))
+            await untilVersioned(server, target);
           return playRows(rows, run, server, own);
         });
         await Promise.allSettled(sides);
@@ -113,6 +116,14 @@ export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
       },
     ];
   }
+}
+
+/** Waits until the storage version is set. etcd 3.6 and later may set it seconds after they are ready. */
+async function untilVersioned(server: EtcdServer, target: Target): Promise<void> {
+  if (target !== '3.6' && target !== '3.7') return;
+  const status = (): Promise<Result> =>
+    etcdctl('3.6', ['endpoint', 'status', '-w', 'json'], { endpoint: server.endpoint });
+  while (!(await succeeded(status())).stdout.includes(`"storageVersion":"${target}`)) await delay(100);
 }
 
 async function startOurs(t: TestContext, folder: string): Promise<Run> {
