@@ -2,18 +2,20 @@
  * A connection to one gRPC server. It never reconnects: after the connection is lost, calls fail with UNAVAILABLE and
  * the caller must open a new channel.
  */
-import { type ClientHttp2Session, connect } from 'node:http2';
+import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { UsageError } from '../errors.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { formatTimeout } from '../rpc/timeout.ts';
-import { type CallOptions, ClientStream } from './client-stream.ts';
+import { type CallOptions, ClientStream, UnsentError } from './client-stream.ts';
 
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
 const SESSION_MEMORY_MB = 1024;
 const CONNECT_TIMEOUT_MS = 5000;
+/** Time for the last frames to leave after the channel is closed. */
+const LINGER_MS = 200;
 const MESSAGE_SIZE_MAX = 2 ** 31 - 1;
 
 /** TLS settings. Certificates and keys are PEM text. */
@@ -49,27 +51,39 @@ interface Target {
 export class Channel {
   readonly endpoint: string;
   readonly #session: ClientHttp2Session;
+  readonly #socket: Socket;
   readonly #options: ChannelOptions;
   readonly #scheme: string;
   #loss: string | undefined;
+  /** Highest stream id that the server may have processed, according to its GOAWAY. */
+  #lastStreamId: number | undefined;
   #openCalls = 0;
 
-  private constructor(endpoint: string, session: ClientHttp2Session, options: ChannelOptions) {
+  private constructor(
+    endpoint: string,
+    session: ClientHttp2Session,
+    socket: Socket,
+    options: ChannelOptions,
+  ) {
+    this.#socket = socket;
     this.endpoint = endpoint;
     this.#session = session;
     this.#options = options;
     this.#scheme = parseEndpoint(endpoint).isSecure ? 'https' : 'http';
+    socket.once('finish', () => this.#releaseSocket());
     session.on('error', (error: Error) => {
       this.#loss ??= `lost the connection to ${endpoint}: ${error.message}`;
     });
-    session.on('goaway', (code: number, _last: number, data?: Uint8Array) => {
+    session.on('goaway', (code: number, lastStreamId: number, data?: Uint8Array) => {
+      this.#lastStreamId = lastStreamId;
       const why = data && data.length > 0 ? ` (${Buffer.from(data).toString('latin1')})` : '';
       this.#loss ??= `${endpoint} closed the connection with HTTP/2 error code ${code}${why}`;
     });
   }
 
   /**
-   * Connects to `http://host:port`, `https://host:port`, `host:port` or `unix:/path`. Throws UNAVAILABLE on failure.
+   * Connects to `http://host:port`, `https://host:port`, `host:port`, `unix:/path` or `unixs:/path`. Throws
+   * UNAVAILABLE on failure.
    */
   static async connect(endpoint: string, options: ChannelOptions = {}): Promise<Channel> {
     const target = parseEndpoint(endpoint);
@@ -86,14 +100,14 @@ export class Channel {
       session.destroy(error);
       socket.destroy();
     });
-    const channel = new Channel(endpoint, session, options);
+    const channel = new Channel(endpoint, session, socket, options);
     channel.#keepAlive();
     let timer: NodeJS.Timeout | undefined;
     let abort: (() => void) | undefined;
     try {
       await new Promise<void>((resolve, reject) => {
         const fail = (why: string, cause?: unknown): void =>
-          reject(new RpcError(STATUS.unavailable, `cannot connect to ${endpoint}: ${why}`, cause));
+          reject(new UnsentError(`cannot connect to ${endpoint}: ${why}`, cause));
         session.on('connect', () => session.setLocalWindowSize(CONNECTION_WINDOW));
         // Wait for SETTINGS: any TCP server accepts the connection, but only an HTTP/2 server sends that frame.
         session.once('remoteSettings', () => resolve());
@@ -106,6 +120,7 @@ export class Channel {
       return channel;
     } catch (error) {
       session.destroy();
+      socket.destroy();
       throw error;
     } finally {
       clearTimeout(timer);
@@ -118,22 +133,21 @@ export class Channel {
     const stream = this.stream(path, options);
     stream.send(message);
     stream.end();
-    const reply = await stream.receive();
-    // Keep reading, because the status arrives after the reply. If the status is an error, the reply is discarded.
-    const more = reply && (await stream.receive());
-    if (!reply) throw new RpcError(STATUS.internal, `${path} returned OK without a message`);
-    if (more) {
+    try {
+      const reply = await stream.receive();
+      if (!reply) throw new RpcError(STATUS.internal, `${path} returned OK without a message`);
+      // Keep reading, because the status arrives after the reply. If the status is an error, the reply is discarded.
+      if (await stream.receive())
+        throw new RpcError(STATUS.internal, `${path} returned more than one message`);
+      return reply;
+    } finally {
       stream.cancel();
-      throw new RpcError(STATUS.internal, `${path} returned more than one message`);
     }
-    return reply;
   }
 
   /** Starts a bidirectional streaming call. */
   stream(path: string, options: CallOptions = {}): ClientStream {
-    if (this.isClosed) {
-      throw new RpcError(STATUS.unavailable, this.#whyClosed);
-    }
+    if (this.isClosed) throw new UnsentError(this.#whyClosed);
     const { timeoutMs } = options;
     const request = this.#session.request({
       ':method': 'POST',
@@ -145,12 +159,18 @@ export class Channel {
       ...this.#options.metadata,
       ...options.metadata,
     });
+    const streamId = request.id ?? 0;
     this.#openCalls++;
     request.on('close', () => this.#openCalls--);
     return new ClientStream(request, {
       ...options,
       messageSizeMax: this.#options.messageSizeMax ?? MESSAGE_SIZE_MAX,
       connectionLoss: () => (this.isClosed ? this.#whyClosed : undefined),
+      // After a GOAWAY, `rstCode` may be the code of the whole connection, so only the id counts.
+      isRefused: () =>
+        this.#lastStreamId === undefined
+          ? request.rstCode === constants.NGHTTP2_REFUSED_STREAM
+          : streamId > this.#lastStreamId,
     });
   }
 
@@ -164,7 +184,7 @@ export class Channel {
       if (this.#openCalls === 0 || death || session.destroyed) return;
       death = setTimeout(() => {
         this.#loss ??= `${this.endpoint} did not answer a ping within ${timeoutMs} ms`;
-        session.destroy();
+        this.#destroy();
       }, timeoutMs);
       session.ping(() => {
         clearTimeout(death);
@@ -181,6 +201,10 @@ export class Channel {
     return this.#loss ?? `the connection to ${this.endpoint} is closed`;
   }
 
+  get hasCalls(): boolean {
+    return this.#openCalls > 0;
+  }
+
   /** Whether the channel is closed to new calls. */
   get isClosed(): boolean {
     return this.#session.closed || this.#session.destroyed;
@@ -188,11 +212,21 @@ export class Channel {
 
   /** Aborts open calls and resolves when the connection is closed. */
   async close(): Promise<void> {
-    if (this.#session.destroyed) return;
+    if (this.#session.destroyed) return this.#releaseSocket();
     await new Promise<void>((resolve) => {
       this.#session.once('close', resolve);
-      this.#session.destroy();
+      this.#destroy();
     });
+  }
+
+  #destroy(): void {
+    this.#session.destroy();
+    this.#releaseSocket();
+  }
+
+  /** Destroys the socket soon. A frozen server would neither read the rest of the data nor close its side. */
+  #releaseSocket(): void {
+    setTimeout(() => this.#socket.destroy(), LINGER_MS).unref();
   }
 }
 
@@ -211,9 +245,10 @@ function openSocket({ to, isSecure }: Target, tls: ChannelTls = {}): Socket {
   });
 }
 
-function parseEndpoint(endpoint: string): Target {
-  const unix = /^unix:(?:\/\/)?(.+)$/.exec(endpoint);
-  if (unix) return { authority: 'http://localhost', isSecure: false, to: { path: unix[1]! } };
+/** Throws `UsageError` if the endpoint is malformed. */
+export function parseEndpoint(endpoint: string): Target {
+  const unix = /^unix(s?):(?:\/\/)?(.+)$/.exec(endpoint);
+  if (unix) return { authority: 'http://localhost', isSecure: unix[1] === 's', to: { path: unix[2]! } };
   const text = /^[a-z]+:\/\//i.test(endpoint) ? endpoint : `http://${endpoint}`;
   const url = URL.parse(text);
   if (!url || !/^https?:$/.test(url.protocol) || url.hostname === '') {
