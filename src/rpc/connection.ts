@@ -9,6 +9,7 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Socket } from 'node:net';
+import type { Work } from '../bytes/steps.ts';
 import { type CallHeaders as Headers, type CallRefusal, isGrpc, refusalOf } from './call-headers.ts';
 import { encodeGrpcMessage } from './grpc-message.ts';
 import { answerHttp, type HttpHandler } from './http2-request.ts';
@@ -154,6 +155,10 @@ export class Connection implements CallHost {
 
   postpone(call: Postponed): void {
     this.#calls.postpone(call);
+  }
+
+  inTurns(call: OpenCall, work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return this.#calls.inTurns(call, work);
   }
 
   replied(sizeBytes: number): void {

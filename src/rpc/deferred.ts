@@ -1,21 +1,27 @@
 /** Placeholder methods that delay calls until the real handlers are available. */
 import type { Methods } from './handler-types.ts';
 
-/** Returns handlers for `paths` that wait for `methods` and delegate to them. Calls fail if `methods` rejects. */
+/**
+ * Returns handlers for `paths` that wait for `methods` and delegate to them. Calls fail if `methods` rejects. Once the
+ * methods are available, a call reaches its handler synchronously, so that its cost is known before the next call runs.
+ */
 export function deferred(
   paths: { unary: readonly string[]; stream: readonly string[] },
   methods: Promise<readonly Methods[]>,
 ): Methods {
+  let unary: Methods['unary'];
+  const loaded = methods.then((all) => {
+    unary = Object.fromEntries(all.flatMap((one) => Object.entries(one.unary ?? {})));
+    return unary;
+  });
   // Avoid an unhandled rejection if `methods` rejects while no call is waiting. Calls still receive the error.
-  methods.catch(() => {});
+  loaded.catch(() => {});
   return {
     unary: Object.fromEntries(
       paths.unary.map((path) => [
         path,
-        async (request, call) => {
-          const handler = (await methods).find(({ unary }) => unary?.[path])!.unary![path]!;
-          return handler(request, call);
-        },
+        (request, call) =>
+          unary ? unary[path]!(request, call) : loaded.then((late) => late[path]!(request, call)),
       ]),
     ),
     stream: Object.fromEntries(

@@ -2,11 +2,13 @@
  * Memory accounting for a plain HTTP request. The incomplete request body and the unread response count towards the
  * memory limit of the connection, as they do for a gRPC call.
  */
+import type { Work } from '../bytes/steps.ts';
+import type { Call } from './handler-types.ts';
 import type { OpenCall, OpenCalls } from './open-calls.ts';
 import { HARMLESS_BYTES } from './open-calls.ts';
 
-/** The interface through which a body reader reports its memory use. */
-export interface BodyAccount {
+/** The interface through which a body reader reports its memory use, and a handler gets turns. */
+export interface BodyAccount extends Pick<Call, 'inTurns'> {
   /** Records how many bytes the reader holds. Pauses a large body if the server is over its memory limit. */
   hold(sizeBytes: number): void;
   /** Whether the body is paused. It resumes automatically, and the reader must not resume it. */
@@ -75,6 +77,10 @@ export class HttpCall implements OpenCall, BodyAccount {
     if (!this.isHeldUp) return;
     this.isHeldUp = false;
     this.#options.calls.heldUp(-1);
+  }
+
+  inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return this.#options.calls.inTurns(this, work);
   }
 
   noteTooLong(): void {

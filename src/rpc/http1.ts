@@ -100,6 +100,7 @@ export class Http1Server {
     socket.on('close', () => {
       this.#peers.delete(socket);
       for (const { call } of peer.pending) calls.delete(call);
+      calls.end();
       stats.http1--;
     });
   }

@@ -46,7 +46,7 @@ export function answerHttp(
   countBrokenBodies(request, stats);
   const shown = Object.assign(request, { bodyTimeoutMs, account }) as unknown as IncomingMessage;
   const resume = (): void => {
-    if (!stream.destroyed) handler(shown, response as unknown as ServerResponse);
+    if (!stream.destroyed && !stream.closed) handler(shown, response as unknown as ServerResponse);
   };
   if (calls.isFull) calls.postpone({ resume });
   else resume();

@@ -1,10 +1,13 @@
 /**
  * Tracks the open calls of one connection and their memory: incomplete requests and unread replies. If a client has too
- * many unread replies, its further requests are postponed, because requests use less memory than replies.
+ * many unread replies, its further requests are postponed, because requests use less memory than replies. They
+ * are also postponed when the connection has used up its slice of work.
  */
+import type { Work } from '../bytes/steps.ts';
 import type { Limits } from './limits.ts';
 import type { ServerStats } from './stats.ts';
 import { RpcError, STATUS } from './status.ts';
+import { type JobOwner, Lane, type LaneHost } from './turns.ts';
 
 /** One connection may use the server's memory limit divided by this number. */
 const SHARES = 4;
@@ -15,7 +18,7 @@ export const SLOW_MS = 10_000;
 export const HARMLESS_BYTES = 64 * 1024;
 
 /** The accounting view of a gRPC or HTTP call. */
-export interface OpenCall {
+export interface OpenCall extends JobOwner {
   readonly beganMs: number;
   /**
    * Number of request bytes held in memory, including headers. `queuedBytes` is the equivalent for an unfinished reply.
@@ -42,10 +45,11 @@ export interface Postponed {
   resume(): void;
 }
 
-export class OpenCalls {
+export class OpenCalls implements LaneHost {
   readonly #limits: Limits;
   readonly #stats: ServerStats;
   readonly #calls = new Set<OpenCall>();
+  readonly #lane: Lane;
   #postponed: Postponed[] = [];
   /** Unread bytes of unary replies. */
   #replyBytes = 0;
@@ -62,6 +66,7 @@ export class OpenCalls {
   constructor(limits: Limits, stats: ServerStats) {
     this.#limits = limits;
     this.#stats = stats;
+    this.#lane = new Lane({ host: this, server: stats, heldBytesMax: limits.heldBytesMax });
   }
 
   add(call: OpenCall): void {
@@ -75,7 +80,13 @@ export class OpenCalls {
     this.#calls.delete(call);
     this.#replyBytes -= call.replyBytes;
     this.#stats.replyBytes -= call.replyBytes;
-    if (this.#postponed.length > 0) this.#resume();
+    this.#lane.drop(call);
+    this.#wake();
+  }
+
+  /** Runs the work of a call in the turns of this connection. */
+  inTurns(call: OpenCall, work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return this.#lane.run(this.#calls.has(call) ? call : { isGone: true }, work);
   }
 
   /** Adds a reply to the memory in use until its call closes. Returns false and adds nothing if `call` is closed. */
@@ -83,6 +94,7 @@ export class OpenCalls {
     if (call && !this.#calls.has(call)) return false;
     this.#replyBytes += sizeBytes;
     this.#stats.replyBytes += sizeBytes;
+    this.#lane.spend(sizeBytes);
     return true;
   }
 
@@ -110,11 +122,16 @@ export class OpenCalls {
     return this.#stats.heldBytes >= this.#limits.heldBytesMax;
   }
 
+  /** Whether new requests must be postponed. */
+  get isFull(): boolean {
+    return this.#lane.isSpent || this.isOwing;
+  }
+
   /**
    * Whether new requests must wait until the client has read earlier replies. A client without unread replies never has
    * to wait.
    */
-  get isFull(): boolean {
+  get isOwing(): boolean {
     if (this.#replyBytes >= this.#limits.heldBytesMax / SHARES) return true;
     return this.#replyBytes > 0 && this.isServerFull;
   }
@@ -129,17 +146,28 @@ export class OpenCalls {
     this.#stats.postponed++;
   }
 
-  #resume(): void {
+  get canResume(): boolean {
+    return this.#postponed.length > 0 && !this.isOwing;
+  }
+
+  /** Lets work continue that has waited for memory. It runs in a later turn, when pending resets have been seen. */
+  #wake(): void {
+    if (this.canResume) this.#stats.turns.request(this.#lane);
+    else this.#stats.turns.wake();
+  }
+
+  resume(): void {
     while (this.#postponed.length > 0 && !this.isFull) {
       this.#stats.postponed--;
       this.#postponed.shift()!.resume();
     }
   }
 
-  /** Drops the postponed calls after the connection has closed. */
+  /** Drops the postponed calls and the jobs after the connection has closed. */
   end(): void {
     this.#stats.postponed -= this.#postponed.length;
     this.#postponed = [];
+    this.#lane.end();
   }
 
   dismiss(reason: RpcError): void {
@@ -169,6 +197,6 @@ export class OpenCalls {
       const text = `the request did not arrive within ${requestTimeoutMs / 1000} s`;
       call.expire(new RpcError(STATUS.deadlineExceeded, text));
     }
-    this.#resume();
+    this.#wake();
   }
 }

@@ -3,6 +3,7 @@
  * calls need none of them. A call ends when its status is set or its client disconnects. Later events are ignored.
  */
 import { constants, type ServerHttp2Stream } from 'node:http2';
+import type { Work } from '../bytes/steps.ts';
 import { ToolError } from '../errors.ts';
 import { encodeGrpcMessage } from './grpc-message.ts';
 import { MessageSizeError } from './framing.ts';
@@ -30,6 +31,7 @@ export interface CallHost {
   /** Whether new requests must be delayed with `postpone`. */
   readonly isFull: boolean;
   postpone(call: Postponed): void;
+  inTurns(call: ServerCall, work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array>;
   /** Counts a reply that is being sent. */
   replied(sizeBytes: number): void;
   /** Called when the call's stream closes. `isReset` is true if the client reset it. */
@@ -171,6 +173,14 @@ export abstract class ServerCall implements Call {
 
   get isStreamGone(): boolean {
     return this.stream.destroyed || this.stream.closed;
+  }
+
+  get isGone(): boolean {
+    return this.isOver || this.isStreamGone;
+  }
+
+  inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return this.host.inTurns(this, work);
   }
 
   /** Ends the call with the error that its handler threw. */

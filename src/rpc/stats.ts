@@ -1,5 +1,6 @@
 /** Connection and call counters of a server. */
 import { HandshakeStats } from './secure.ts';
+import { TurnOrder } from './turns.ts';
 
 /** Reasons for refusing a request or closing a connection. */
 export const REFUSALS = [
@@ -56,16 +57,20 @@ export class ServerStats {
   answerBytes = 0;
   /** Number of calls whose send queue is over its limit. Updated once per second. */
   stalledStreams = 0;
-  /** Number of requests waiting for their client to read earlier replies. */
+  /** Number of requests waiting for their connection's turn, or for their client to read earlier replies. */
   postponed = 0;
   readonly refused = Object.fromEntries(REFUSALS.map((reason) => [reason, 0])) as Record<Refusal, number>;
 
   /** TLS handshake counters. */
   readonly handshakes = new HandshakeStats();
 
+  /** Turn order for costly work, and the memory of the replies that are being built. */
+  readonly turns = new TurnOrder();
+
   /** Total bytes held for all clients. */
   get heldBytes(): number {
-    return this.replyBytes + this.queuedBytes + this.requestBytes + this.bodyBytes + this.answerBytes;
+    const unread = this.replyBytes + this.queuedBytes + this.answerBytes;
+    return unread + this.requestBytes + this.bodyBytes + this.turns.heldBytes;
   }
 
   /**

@@ -43,7 +43,7 @@ export class StreamCall extends ServerCall implements Stream {
   }
 
   send(message: Uint8Array): boolean {
-    if (this.isOver || this.isStreamGone) return true;
+    if (this.isGone) return true;
     return this.#outbox.send(message);
   }
 

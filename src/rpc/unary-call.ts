@@ -81,11 +81,11 @@ export class UnaryCall extends ServerCall implements Postponed {
     this.watchDeadline();
   }
 
-  /** Runs a postponed call after the client has read enough earlier replies. */
+  /** Runs a postponed call, unless it has ended meanwhile. */
   resume(): void {
     const request = this.#postponed;
     this.#postponed = undefined;
-    if (request && !this.isOver) this.#run(request);
+    if (request && !this.isGone) this.#run(request);
   }
 
   #run(request: Uint8Array): void {

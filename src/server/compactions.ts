@@ -11,6 +11,8 @@ import type { CompactionStats } from './monitor/stats.ts';
 /** A compaction whose records have not all been removed yet. */
 export interface RunningCompaction {
   readonly revision: number;
+  /** Ends of the reads that may still need the records. */
+  readonly reads?: ReadonlyArray<Promise<void>> | undefined;
   /** Removes some records and returns whether more remain. */
   step(): boolean;
 }
@@ -41,6 +43,7 @@ export class Compactions {
     const began = performance.now();
     const fields = { 'compact-revision': compaction.revision };
     try {
+      for (const read of compaction.reads ?? []) await read;
       while (!this.#isStopped && this.#step(compaction)) await nextTurn();
       if (this.#isStopped) return;
       await backend.commit();

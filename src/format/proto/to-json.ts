@@ -2,6 +2,7 @@
  * Writes messages as JSON like etcd's gateway: schema names in schema order, zeros omitted, 64-bit numbers as strings,
  * bytes as base64, and enums by name.
  */
+import type { Meter, Steps } from '../../bytes/steps.ts';
 import type { Field, Message } from './field.ts';
 import { messageOf, jsonNamesOf } from './json-names.ts';
 
@@ -12,6 +13,8 @@ type Loose = Readonly<Record<string, unknown>>;
 
 /** Chunk size in bytes for base64. It must be a multiple of three. */
 const PIECE_SIZE = 3 << 14;
+/** Cost of writing a piece, as a number of bytes that take as long. */
+const PIECE_COST = 64;
 
 /** Converts an encoded message to JSON. */
 export function jsonOf(of: Message<unknown>, bytes: Uint8Array): string {
@@ -20,6 +23,44 @@ export function jsonOf(of: Message<unknown>, bytes: Uint8Array): string {
     json += piece;
   });
   return json;
+}
+
+/** Like {@link jsonOf}, in steps. Returns the UTF-8 text in pieces. */
+export function* jsonInSteps(of: Message<unknown>, bytes: Uint8Array, meter: Meter): Steps<Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  let json = '';
+  const write = (piece: string): void => {
+    json += piece;
+    meter.spend(piece.length + PIECE_COST);
+    meter.hold(piece.length);
+  };
+  const steps = writeInSteps(of, of.decode(bytes) as Loose, write);
+  while (!steps.next().done) {
+    if (!meter.isSpent) continue;
+    pieces.push(Buffer.from(json));
+    json = '';
+    yield;
+  }
+  return [...pieces, Buffer.from(json)];
+}
+
+/** Like `writeMessage`, but yields between the items of lists. */
+function* writeInSteps(of: Message<unknown>, value: Loose, write: TextSink): Steps<void> {
+  let before = '{';
+  for (const { key, field, textName } of jsonNamesOf(of).fields) {
+    const part = value[key];
+    if (!isWritten(field, part)) continue;
+    const isList = Array.isArray(part);
+    write(`${before}"${textName}":${isList ? '[' : ''}`);
+    before = ',';
+    for (const [i, one] of (isList ? part : [part]).entries()) {
+      if (i > 0) yield write(',');
+      if (field.kind === 'message') yield* writeInSteps(messageOf(field), one as Loose, write);
+      else writeOne(field, one, write);
+    }
+    if (isList) write(']');
+  }
+  write(before === '{' ? '{}' : '}');
 }
 
 /** Writes a decoded message as JSON, in pieces. */

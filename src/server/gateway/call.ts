@@ -2,11 +2,12 @@
  * Adapts HTTP requests to the call interface that services use. A call ends when it is answered, the client
  * disconnects, its deadline passes or the server shuts down. Later results are ignored.
  */
+import { type Meter, type Steps, type Work } from '../../bytes/steps.ts';
 import type { Message } from '../../format/proto/field.ts';
-import type { Call, Stream } from '../../rpc/handler-types.ts';
+import { type Call, inTurns, type Stream } from '../../rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { HttpResponse } from '../monitor/http-exchange.ts';
-import { jsonOf } from '../../format/proto/to-json.ts';
+import { jsonInSteps, jsonOf } from '../../format/proto/to-json.ts';
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
@@ -17,6 +18,8 @@ export interface GatewayCallOptions {
   timeoutMs: number | undefined;
   /** Whether the call waits for an event and may block indefinitely. */
   isWaiting: boolean;
+  /** Source of the connection's turns. */
+  account?: Pick<Call, 'inTurns'> | undefined;
 }
 
 /** A call made through the JSON gateway. As in etcd, its caller can authenticate only with a token. */
@@ -29,10 +32,12 @@ export class GatewayCall implements Call {
   readonly isWaiting: boolean;
   /** Whether the request has arrived and its handler has started. */
   isBegun = false;
+  readonly #account: Pick<Call, 'inTurns'>;
   readonly #abort = new AbortController();
   readonly #timer: NodeJS.Timeout | undefined;
 
-  constructor({ path, metadata, peer, timeoutMs, isWaiting }: GatewayCallOptions) {
+  constructor({ path, metadata, peer, timeoutMs, isWaiting, account = {} }: GatewayCallOptions) {
+    this.#account = account;
     this.path = path;
     this.metadata = metadata;
     this.peer = peer;
@@ -45,6 +50,10 @@ export class GatewayCall implements Call {
 
   get signal(): AbortSignal {
     return this.#abort.signal;
+  }
+
+  inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return inTurns(this.#account, work);
   }
 
   cancel(reason: RpcError): void {
@@ -71,6 +80,34 @@ export class GatewayCall implements Call {
 }
 
 const expired = (): RpcError => new RpcError(STATUS.deadlineExceeded, 'context deadline exceeded');
+
+/** A unary call. If its reply is built in turns, the same job converts it to JSON. */
+export class GatewayUnary extends GatewayCall {
+  readonly #answers: Message<unknown>;
+  #json: Uint8Array[] | undefined;
+
+  constructor(options: GatewayCallOptions & { answers: Message<unknown> }) {
+    super(options);
+    this.#answers = options.answers;
+  }
+
+  override inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return super.inTurns((meter) => this.#converting(work, meter));
+  }
+
+  *#converting(work: Work<Uint8Array>, meter: Meter): Steps<Uint8Array> {
+    const reply = yield* work(meter);
+    this.#json = yield* jsonInSteps(this.#answers, reply, meter);
+    return reply;
+  }
+
+  /** Returns the response body for the handler's reply, in pieces. */
+  bodyOf(reply: Uint8Array): Uint8Array[] {
+    const json = this.#json ?? [Buffer.from(jsonOf(this.#answers, reply))];
+    this.#json = undefined;
+    return json;
+  }
+}
 
 /** Source of a stream's request messages. */
 export interface RequestSource {

@@ -10,11 +10,10 @@ import type { Version } from '../../store/schema/buckets.ts';
 import type { ServerLog } from '../log.ts';
 import { fail, type HttpRequest, type HttpResponse, takeBody } from '../monitor/http-exchange.ts';
 import { JsonInbox, readMessage } from './body.ts';
-import { GatewayCall, GatewayStream, OneMessage } from './call.ts';
+import { type GatewayCall, GatewayStream, GatewayUnary, OneMessage } from './call.ts';
 import { errorBody, errorLine, httpCodeOf, isFirstGateway, noMethod, noRoute } from './errors.ts';
 import { metadataOf, timeoutOf } from './metadata.ts';
 import { type Route, ROUTES } from './routes.ts';
-import { jsonOf } from '../../format/proto/to-json.ts';
 
 const ROOT = '/v3/';
 /** Path prefix used before etcd 3.4. */
@@ -111,13 +110,17 @@ export class Gateway {
   async #unary(exchange: Exchange, route: Route): Promise<void> {
     const { request, response } = exchange;
     const method = this.#methodOf(route);
-    const call = new GatewayCall(this.#callOf(request, route, method));
+    const call = new GatewayUnary({ ...this.#callOf(request, route, method), answers: route.response });
     await this.#within(exchange, call, async () => {
       const message = await call.until(readMessage(request, this.#bodyOf(route)));
       call.isBegun = true;
       if (!method?.unary) throw this.#options.methods().refusal(route.method);
       const answer = await call.until(method.unary(message, call));
-      finish(response, 200, GOOD, jsonOf(route.response, answer));
+      const pieces = call.bodyOf(answer);
+      const sizeBytes = pieces.reduce((sum, { length }) => sum + length, 0);
+      response.writeHead(200, { ...GOOD, 'content-length': sizeBytes });
+      for (const piece of pieces.slice(0, -1)) response.write(piece);
+      response.end(pieces.at(-1)!);
     });
   }
 
@@ -169,6 +172,7 @@ export class Gateway {
       metadata: metadataOf(request.rawHeaders, remoteAddress),
       peer: remoteAddress === '' ? 'local' : `${remoteAddress}:${remotePort}`,
       isWaiting: method?.isWaiting ?? false,
+      account: request.account,
     };
   }
 

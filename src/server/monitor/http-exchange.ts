@@ -29,9 +29,9 @@ export interface HttpResponse extends EventEmitter {
   setHeader(name: string, value: string): unknown;
   writeHead(code: number, headers?: OutgoingHttpHeaders): HttpResponse;
   /** Returns false if the caller should wait for `drain`. */
-  write(chunk: string): boolean;
+  write(chunk: string | Uint8Array): boolean;
   end(): unknown;
-  end(chunk: string): unknown;
+  end(chunk: string | Uint8Array): unknown;
   destroy(): unknown;
 }
 

@@ -2,7 +2,15 @@
  * Middleware that counts calls, statuses, messages, bytes and durations. It allocates nothing for a synchronous call,
  * and one promise and two closures for an asynchronous call.
  */
-import type { Call, Methods, Stream, StreamHandler, UnaryHandler } from '../../rpc/handler-types.ts';
+import type { Work } from '../../bytes/steps.ts';
+import {
+  type Call,
+  inTurns,
+  type Methods,
+  type Stream,
+  type StreamHandler,
+  type UnaryHandler,
+} from '../../rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { ServerLog } from '../log.ts';
 import { Histogram } from './histogram.ts';
@@ -246,6 +254,10 @@ class MeasuredStream implements Stream {
     this.#method.sent++;
     this.#stats.sentBytes += message.length;
     return this.#inner.send(message);
+  }
+
+  inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return inTurns(this.#inner, work);
   }
 
   drained(): Promise<void> {

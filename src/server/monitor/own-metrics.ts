@@ -51,7 +51,7 @@ function addClients(add: Adder, { stats: { rpc, metrics } }: MetricsOptions): vo
   add.counter('etcdkit_cancelled_streams_total', 'Calls that clients cancelled', () => rpc.resets);
   add.gauges('etcdkit_queued_bytes', 'Bytes buffered for slow clients', ['what'], () => [
     [{ what: 'requests' }, rpc.requestBytes + rpc.bodyBytes],
-    [{ what: 'replies' }, rpc.replyBytes],
+    [{ what: 'replies' }, rpc.replyBytes + rpc.turns.heldBytes],
     [{ what: 'stream_messages' }, rpc.queuedBytes],
     [{ what: 'http_answers' }, rpc.answerBytes],
   ]);

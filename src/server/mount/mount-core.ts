@@ -74,6 +74,7 @@ export class MountCore implements Core {
     const { backend } = this;
     return {
       revision: compaction.revision,
+      reads: compaction.reads,
       step: () => backend.isCopying || compaction.step(),
     };
   }

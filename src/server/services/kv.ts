@@ -1,6 +1,7 @@
 /**
  * The KV service. Reads are served directly from the state, which is durable and, with a single member, always
- * current. etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
+ * current. A large read runs in slices, at the revision of its first slice.
+ * etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
  */
 import {
   compactionResponse,
@@ -20,14 +21,15 @@ import {
   type TxnRequest,
   txnRequest,
 } from '../../format/proto/rpcpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import { type Call, inTurns, type Methods } from '../../rpc/handler-types.ts';
 import { costOf } from '../../store/apply/quota.ts';
-import { answerRange } from '../../store/apply/range.ts';
-import { applyTxn } from '../../store/apply/txn.ts';
+import { readRange } from '../../store/apply/range.ts';
+import { readTxn } from '../../store/apply/txn.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
+import { encodeRange, encodeRanges } from './read-replies.ts';
 
 export interface KvOptions {
   access: Access;
@@ -40,16 +42,25 @@ export interface KvOptions {
 const SERVICE = '/etcdserverpb.KV';
 
 export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOptions): Methods {
+  const proposeTxn = async (txn: TxnRequest, call: Call): Promise<TxnResponse> => {
+    const caller = await access.callerOf(call);
+    await admit(costOf({ txn }));
+    const { response, revision } = await core.propose({ txn, header: caller.signature });
+    return { ...(response as TxnResponse), header: core.header(revision) };
+  };
   return {
     unary: {
       [`${SERVICE}/Range`]: unary(rangeRequest, rangeResponse, (request, call) => {
         checkRange(request);
-        return access.as(call, (caller) => {
-          caller.checkRead(request);
-          const answer = { ...answerRange(core.keys, request), header: core.header() };
-          caller.requireCurrent();
-          return answer;
-        });
+        return access.as(call, (caller) =>
+          inTurns(call, function* (meter) {
+            caller.checkRead(request);
+            const header = core.header();
+            const answer = yield* core.keys.pinned((held) => readRange(core.keys, request, { meter, held }));
+            caller.requireCurrent();
+            return yield* encodeRange({ ...answer, header }, meter);
+          }),
+        );
       }),
 
       [`${SERVICE}/Put`]: unary(putRequest, putResponse, async (put, call) => {
@@ -71,18 +82,18 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
         },
       ),
 
-      [`${SERVICE}/Txn`]: unary(txnRequest, txnResponse, async (txn, call) => {
+      [`${SERVICE}/Txn`]: unary(txnRequest, txnResponse, (txn, call) => {
         checkTxn(txn, txnOperationsMax);
-        const caller = await access.callerOf(call);
-        if (isReadOnly(txn)) {
-          caller.check('txn', { txn });
-          const answer = { ...applyTxn(core.applier, txn), header: core.header() };
-          caller.requireCurrent();
-          return answer;
-        }
-        await admit(costOf({ txn }));
-        const { response, revision } = await core.propose({ txn, header: caller.signature });
-        return { ...(response as TxnResponse), header: core.header(revision) };
+        if (!isReadOnly(txn)) return proposeTxn(txn, call);
+        return access.as(call, (caller) =>
+          inTurns(call, function* (meter) {
+            caller.check('txn', { txn });
+            const header = core.header();
+            const answer = yield* core.keys.pinned((held) => readTxn(core.keys, txn, { meter, held }));
+            caller.requireCurrent();
+            return yield* encodeRanges({ ...answer, header }, meter);
+          }),
+        );
       }),
 
       [`${SERVICE}/Compact`]: unary(compactionRequest, compactionResponse, async (compaction) => {

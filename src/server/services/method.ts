@@ -6,23 +6,27 @@ import type { Call, Stream, StreamHandler, UnaryHandler } from '../../rpc/handle
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';
 
-/** Returns a unary handler. An error from `run` ends the call with the corresponding etcd status. */
+type Answer<A> = MessageInit<A> | Uint8Array;
+
+/**
+ * Returns a unary handler. An error from `run` ends the call with the corresponding etcd status. `run` may
+ * return a response that is already encoded.
+ */
 export function unary<Q, A>(
   request: Message<Q>,
   response: Message<A>,
-  run: (request: Q, call: Call) => MessageInit<A> | Promise<MessageInit<A>>,
+  run: (request: Q, call: Call) => Answer<A> | Promise<Answer<A>>,
 ): UnaryHandler {
+  const encode = (answer: Answer<A>): Uint8Array =>
+    answer instanceof Uint8Array ? answer : response.encode(answer);
   // Avoid `async` here, so that a handler that answers synchronously does not allocate a promise.
   return (bytes, call) => {
     try {
       const answer = run(decodeRequest(request, bytes), call);
-      if (!(answer instanceof Promise)) return response.encode(answer);
-      return answer.then(
-        (later) => response.encode(later),
-        (error: unknown) => {
-          throw rpcErrorOf(error);
-        },
-      );
+      if (!(answer instanceof Promise)) return encode(answer);
+      return answer.then(encode, (error: unknown) => {
+        throw rpcErrorOf(error);
+      });
     } catch (error) {
       throw rpcErrorOf(error);
     }

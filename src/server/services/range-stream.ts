@@ -2,16 +2,16 @@
  * `KV.RangeStream` of etcd 3.7: the answer to a range in chunks, all read at one revision.
  * Source: etcd v3.7 server/etcdserver/v3_server.go, api/v3rpc/key.go.
  */
-import { setImmediate } from 'node:timers/promises';
+import type { Steps } from '../../bytes/steps.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
-import { type RangeResponse, rangeStreamResponse } from '../../format/proto/kvpb.ts';
+import { type RangeResponse, rangeStreamResponse, type ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER } from '../../format/proto/rpcpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import { inTurns, type Methods } from '../../rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { planOf } from '../../store/apply/range-plan.ts';
-import { answerRange } from '../../store/apply/range.ts';
+import { type ReadContext, readRange } from '../../store/apply/range.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';
-import { rangeOf } from '../../store/mvcc/key-values.ts';
+import { assertAmong, rangeOf } from '../../store/mvcc/key-values.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
@@ -20,7 +20,22 @@ import { sendWaiting, serverStream } from './method.ts';
 
 /** A chunk is sent once the values that were read for it reach this size. */
 const CHUNK_BYTES = 1 << 20;
-const KEYS_PER_READ = 8;
+
+/** The state of a stream between two chunks. */
+interface Progress {
+  header: ResponseHeader;
+  /** Number of keys in the range. */
+  count: number;
+  /** Number of keys that are still to be sent, and the lower bound of the next one. */
+  left: number;
+  key: Uint8Array;
+}
+
+interface Chunk {
+  rangeResponse: MessageInit<RangeResponse>;
+  /** Undefined after the last chunk. */
+  next?: Progress;
+}
 
 /** Returns the method. It answers UNIMPLEMENTED if an older etcd is emulated. */
 export function rangeStreamService(
@@ -31,12 +46,18 @@ export function rangeStreamService(
     checkStreamable(request, emulated);
     const caller = await access.callerOf(call);
     caller.checkRead(request);
-    for (const rangeResponse of chunksOf(core, request)) {
-      await sendWaiting(call, rangeStreamResponse.encode({ rangeResponse }));
-      // Yield to the event loop after each chunk. Otherwise a fast client would keep other calls from running.
-      await setImmediate();
+    let progress: Progress | undefined;
+    do {
+      const message = await inTurns(call, function* (meter) {
+        const { rangeResponse, next } = yield* core.keys.pinned((held) =>
+          readChunk(core, request, { progress, meter, held }),
+        );
+        progress = next;
+        return rangeStreamResponse.encode({ rangeResponse });
+      });
+      await sendWaiting(call, message);
       if (call.signal.aborted) return;
-    }
+    } while (progress);
     caller.requireCurrent();
   });
   return { stream: { '/etcdserverpb.KV/RangeStream': handler } };
@@ -53,34 +74,39 @@ function checkStreamable(request: RangeRequest, emulated: Version): void {
 }
 
 /**
- * Yields the response to a range request in chunks. Throws `mvcc.future` for a future revision, and `mvcc.compacted` if
- * the revision is compacted before the last chunk has been read.
+ * Reads the next chunk of the response. Throws `mvcc.future` for a future revision, and `mvcc.compacted` if the
+ * revision was compacted since the previous chunk.
  */
-function* chunksOf(core: Core, request: RangeRequest): Generator<MessageInit<RangeResponse>> {
-  const header = core.header();
+function* readChunk(
+  core: Core,
+  request: RangeRequest,
+  { progress, ...reading }: Required<ReadContext> & { progress: Progress | undefined },
+): Steps<Chunk> {
+  const header = progress?.header ?? core.header();
   const { rank, limit } = planOf(request);
   // Send a count, or a result that is not sorted by key, as a single chunk. etcd differs: if the request has a sort
   // target but no sort order, it sorts each chunk separately.
-  if (request.countOnly || rank !== 'key') return yield { ...answerRange(core.keys, request), header };
+  if (request.countOnly || rank !== 'key')
+    return { rangeResponse: { ...(yield* readRange(core.keys, request, reading)), header } };
 
   const range = rangeOf(request.key, request.rangeEnd);
-  const revision = request.revision > 0n ? Number(request.revision) : header.revision;
-  const count = core.keys.count(range, { revision });
-  let { key } = range;
-  let kvs: Uint8Array[] = [];
+  const at = {
+    revision: request.revision > 0n ? Number(request.revision) : header.revision,
+    meter: reading.meter,
+  };
+  assertAmong(reading.held, at.revision);
+  const count = progress?.count ?? (yield* core.keys.countInSteps(range, at));
+  let left = progress?.left ?? Math.min(count, limit);
+  const kvs: Uint8Array[] = [];
   let sizeBytes = 0;
-  for (let left = Math.min(count, limit); left > 0; left -= KEYS_PER_READ) {
-    if (sizeBytes >= CHUNK_BYTES) {
-      yield { kvs };
-      kvs = [];
-      sizeBytes = 0;
-    }
-    const found = core.keys.range({ ...range, key }, { revision, limit: Math.min(left, KEYS_PER_READ) });
-    for (const { bytes } of found) {
-      kvs.push(request.keysOnly ? withoutValue(bytes) : bytes);
-      sizeBytes += bytes.length;
-    }
-    key = Buffer.from(`${found.at(-1)!.key}\0`, 'latin1');
-  }
-  yield { header, kvs, more: count > limit, count };
+  let last = '';
+  yield* core.keys.walk({ ...range, key: progress?.key ?? range.key }, at, ({ key, bytes }) => {
+    kvs.push(request.keysOnly ? withoutValue(bytes) : bytes);
+    at.meter.hold(bytes.length);
+    sizeBytes += bytes.length;
+    last = key;
+    return --left > 0 && sizeBytes < CHUNK_BYTES;
+  });
+  if (left === 0) return { rangeResponse: { header, kvs, more: count > limit, count } };
+  return { rangeResponse: { kvs }, next: { header, count, left, key: Buffer.from(`${last}\0`, 'latin1') } };
 }

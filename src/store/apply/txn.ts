@@ -3,6 +3,7 @@
  * Source: etcd v3.6 server/etcdserver/txn.
  */
 import { compareBytes } from '../../bytes/order.ts';
+import type { Steps } from '../../bytes/steps.ts';
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -21,9 +22,9 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
 import { valueOf } from '../mvcc/key-value.ts';
-import { type Head, type KeyValues, rangeOf, type Stored } from '../mvcc/key-values.ts';
+import { assertAmong, type Head, type KeyValues, rangeOf, type Stored } from '../mvcc/key-values.ts';
 import type { Leases } from './leases.ts';
-import { answerRange } from './range.ts';
+import { answerRange, type ReadContext, readRange } from './range.ts';
 import { rejected } from './rejected.ts';
 
 const NO_KEY: Head = { key: '', createRevision: 0, modRevision: 0, version: 0, lease: 0n };
@@ -58,6 +59,38 @@ export function applyTxn(space: KeySpace, request: TxnRequest): TxnResponse {
   const chosen = choose(space, request);
   check(space, chosen);
   return changed(space, (change) => ({ ...run(space, change, chosen), header: headerAt(change.revision) }));
+}
+
+/** Like {@link applyTxn}, in steps, for a transaction whose operations are all ranges. The response has no header. */
+export function* readTxn(
+  keys: KeyValues,
+  request: TxnRequest,
+  reading: Required<ReadContext>,
+): Steps<TxnResponse> {
+  let succeeded = true;
+  for (const compare of request.compare) succeeded &&= yield* holdsInSteps(keys, compare, reading);
+  const ranges = (succeeded ? request.success : request.failure).map(({ requestRange }) => requestRange!);
+  for (const { revision } of ranges) if (revision !== 0n) assertAmong(reading.held, Number(revision));
+  const header = headerAt(reading.held.revision);
+  const responses: ResponseOp[] = [];
+  for (const range of ranges)
+    responses.push({ responseRange: { ...(yield* readRange(keys, range, reading)), header } });
+  return { succeeded, responses };
+}
+
+function* holdsInSteps(
+  keys: KeyValues,
+  compare: Compare,
+  { held, meter }: Required<ReadContext>,
+): Steps<boolean> {
+  const isOfValue = compare.target === COMPARE_TARGET.value;
+  let isTrue = true;
+  const range = rangeOf(compare.key, compare.rangeEnd);
+  const count = yield* keys.walk(range, { revision: held.revision, meter }, (stored) => {
+    isTrue = isOfValue ? agreesInValue(compare, stored) : agrees(compare, stored);
+    return isTrue;
+  });
+  return count > 0 ? isTrue : !isOfValue && agrees(compare, NO_KEY);
 }
 
 function changed<R>({ keys }: KeySpace, run: (change: KeyChange) => R): R {

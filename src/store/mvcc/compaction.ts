@@ -16,6 +16,8 @@ const REVISIONS_A_ROUND = 1 << 18;
 
 export class Compaction {
   readonly revision: number;
+  /** Ends of the reads that were paused when the compaction began. The caller must await them before the first step. */
+  reads: ReadonlyArray<Promise<void>> = [];
   readonly #backend: Backend;
   readonly #keys: KeyIndex;
   readonly #dropped = new DroppedRevisions();

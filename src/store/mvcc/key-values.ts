@@ -3,6 +3,7 @@
  * checked here. Source: etcd v3.6 server/storage/mvcc.
  */
 import type { Pacer } from '../../bytes/pacer.ts';
+import type { Meter, Steps } from '../../bytes/steps.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import type { RangeRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend, ScanRange } from '../backend/backend.ts';
@@ -59,7 +60,34 @@ export interface ReadOptions {
   limit?: number | undefined;
 }
 
+/** The revisions that can be read. */
+export interface HeldRevisions {
+  readonly revision: number;
+  readonly compactRevision: number;
+}
+
+/** Throws `mvcc.compacted` or `mvcc.future` unless `revision` can be read. */
+export function assertAmong(
+  held: HeldRevisions,
+  revision: number,
+  isCompacted = revision < held.compactRevision,
+): void {
+  if (isCompacted) throw new ToolError('mvcc.compacted', 'mvcc: required revision has been compacted');
+  if (revision > held.revision)
+    throw new ToolError('mvcc.future', 'mvcc: required revision is a future revision');
+}
+
+/** Options of a read in steps. A read that can pause must name a revision, and must run within `pinned`. */
+export interface StepOptions {
+  /** Revision to read at, which the caller has checked. Defaults to the newest state. */
+  revision: number | undefined;
+  meter: Meter;
+}
+
 const LATELY_SIZE = 4 << 20;
+/** Cost of finding a key in the index and of looking up its record, as a number of bytes that take as long. */
+const KEY_COST = 32;
+const RECORD_COST = 512;
 
 /** The smallest valid key. The record of `--bump-revision` has the empty key. */
 const FIRST_KEY = Uint8Array.of(0);
@@ -95,6 +123,8 @@ export class KeyValues {
   #isChanging = false;
   /** The most recently started compaction. */
   #compaction: Compaction | undefined;
+  /** Reads in progress, each with the callbacks of the compactions that wait for it. */
+  readonly #reads = new Set<Array<() => void>>();
 
   /** Creates a store without records. Use {@link open} to load existing ones. */
   constructor(backend: Backend, read: IndexedRecords = indexNothing()) {
@@ -150,18 +180,65 @@ export class KeyValues {
     return this.#visit(range, past, () => {});
   }
 
-  /** Returns the results of {@link range} and {@link count} together. */
-  page(range: KeyRange, at: ReadOptions = {}): { found: Stored[]; count: number } {
-    const { limit = Infinity } = at;
-    const past = this.#pastOf(at.revision);
-    const ids: number[] = [];
-    const isCounted = past !== undefined && limit < Infinity;
-    const count = this.#visit(range, past, (id) => {
-      if (ids.length < limit) ids.push(id);
-      return isCounted || ids.length < limit;
+  /**
+   * Runs a read that may pause. The revisions that are held at its start stay readable until it ends, because a later
+   * compaction removes nothing before that.
+   */
+  *pinned<T>(read: (held: HeldRevisions) => Steps<T>): Steps<T> {
+    const waiters: Array<() => void> = [];
+    this.#reads.add(waiters);
+    try {
+      return yield* read({ revision: this.revision, compactRevision: this.compactRevision });
+    } finally {
+      this.#reads.delete(waiters);
+      for (const release of waiters) release();
+    }
+  }
+
+  /** Passes the keys of {@link range} to `take` until it returns false. Returns the number of calls. */
+  *walk(range: KeyRange, options: StepOptions, take: (stored: Stored) => boolean): Steps<number> {
+    this.tally.ranges++;
+    return yield* this.#steps(range, options, (id, past, isLong) => {
+      const stored = this.#stored(id, past, !isLong);
+      options.meter.spend(RECORD_COST + stored.bytes.length);
+      return take(stored);
     });
-    const found = ids.map((id) => this.#stored(id, past));
-    return { found, count: ids.length < limit || isCounted ? count : this.count(range) };
+  }
+
+  /** Like {@link count}, in steps. Counting at the newest revision never pauses. */
+  *countInSteps(range: KeyRange, options: StepOptions): Steps<number> {
+    const { key, end } = range;
+    if (end === undefined || this.#unlessNewest(options.revision) !== undefined)
+      return yield* this.#steps(range, options, () => true);
+    return this.#keys.liveCountIn(firstOf(key), endOf(end));
+  }
+
+  /** Like `#visit`, in steps. After a pause it continues by key, because the index may have changed. */
+  *#steps(
+    { key, end }: KeyRange,
+    { revision, meter }: StepOptions,
+    take: (id: number, past: number | undefined, isLong: boolean) => boolean,
+  ): Steps<number> {
+    const keys = this.#keys;
+    let count = 0;
+    let from: Uint8Array | undefined = key;
+    for (let isLong = false; from; isLong = true) {
+      if (isLong) yield;
+      const past = this.#unlessNewest(revision);
+      const rest: KeyRange = { key: from, end };
+      from = undefined;
+      this.#each(rest, (id) => {
+        if (meter.isSpent) {
+          from = keys.keyOf(id);
+          return false;
+        }
+        meter.spend(KEY_COST);
+        if (!keys.seek(id, past)) return true;
+        count++;
+        return take(id, past, isLong);
+      });
+    }
+    return count;
   }
 
   #ids(range: KeyRange, past?: number, limit = Infinity): number[] {
@@ -175,8 +252,11 @@ export class KeyValues {
    * is compacted or in the future.
    */
   #pastOf(revision: number | undefined): number | undefined {
-    if (revision === undefined) return undefined;
-    this.assertHeld(revision);
+    if (revision !== undefined) this.assertHeld(revision);
+    return this.#unlessNewest(revision);
+  }
+
+  #unlessNewest(revision: number | undefined): number | undefined {
     return revision === this.revision && !this.#isChanging ? undefined : revision;
   }
 
@@ -184,24 +264,22 @@ export class KeyValues {
    * Calls `take` with the id of each key in the range that is live at revision `past`, until `take` returns false.
    * Returns the number of calls.
    */
-  #visit({ key, end }: KeyRange, past: number | undefined, take: (id: number) => boolean | void): number {
+  #visit(range: KeyRange, past: number | undefined, take: (id: number) => boolean | void): number {
     this.tally.ranges++;
-    const keys = this.#keys;
     let count = 0;
-    if (end === undefined) {
-      const id = key.length === 0 ? -1 : keys.find(key);
-      if (id !== -1 && keys.seek(id, past)) {
-        count++;
-        take(id);
-      }
-      return count;
-    }
-    keys.visit(firstOf(key), endOf(end), (id) => {
-      if (!keys.seek(id, past)) return true;
+    this.#each(range, (id) => {
+      if (!this.#keys.seek(id, past)) return true;
       count++;
       return take(id) !== false;
     });
     return count;
+  }
+
+  /** Calls `take` with the id of each key in the range, live or deleted, until it returns false. */
+  #each({ key, end }: KeyRange, take: (id: number) => boolean): void {
+    if (end !== undefined) return this.#keys.visit(firstOf(key), endOf(end), take);
+    const id = key.length === 0 ? -1 : this.#keys.find(key);
+    if (id !== -1) take(id);
   }
 
   #head(id: number): Head {
@@ -216,7 +294,8 @@ export class KeyValues {
     };
   }
 
-  #stored(id: number, past: number | undefined): Stored {
+  /** Reads a record. Long reads pass false for `isCached`, because they would only displace the cache. */
+  #stored(id: number, past: number | undefined, isCached = true): Stored {
     const keys = this.#keys;
     keys.seek(id, past);
     const { main, sub, isNewest } = keys;
@@ -224,7 +303,7 @@ export class KeyValues {
     if (known) return known;
     const bytes = this.#backend.get('key', encodeRevision(main, sub));
     if (!bytes) throw new CorruptError('mvcc.value', `the record of revision ${main}.${sub} is gone`);
-    if (isNewest) {
+    if (isNewest && isCached) {
       // Copies the bytes, because a cached view would retain its whole buffer.
       const stored = { ...this.#head(id), bytes: bytes.slice() };
       this.#lately.set(id, sub, stored);
@@ -263,17 +342,18 @@ export class KeyValues {
 
   /** Starts a compaction, which keeps `revision` and later ones readable. Throws `mvcc.compacted` or `mvcc.future`. */
   compact(revision: number): Compaction {
-    this.assertHeld(revision, revision <= this.compactRevision);
+    assertAmong(this, revision, revision <= this.compactRevision);
     this.#backend.put('meta', Buffer.from(SCHEDULED_KEY), encodeMark(revision));
     this.compactRevision = revision;
     this.#compaction = new Compaction(this.#backend, this.#keys, revision, this.pending);
+    this.#compaction.reads = [...this.#reads].map(
+      (waiters) => new Promise((resolve) => void waiters.push(resolve)),
+    );
     return this.#compaction;
   }
 
   /** Throws unless a read at `revision` can be answered. */
-  assertHeld(revision: number, isCompacted = revision < this.compactRevision): void {
-    if (isCompacted) throw new ToolError('mvcc.compacted', 'mvcc: required revision has been compacted');
-    if (revision > this.revision)
-      throw new ToolError('mvcc.future', 'mvcc: required revision is a future revision');
+  assertHeld(revision: number): void {
+    assertAmong(this, revision);
   }
 }
