@@ -3,7 +3,8 @@
  * fsyncs. In every round both start on fresh directories and are loaded in turn, a load at a time, the first of
  * the pair changing; the ratio of a pair is what counts, and its median over the rounds what is printed.
  *
- *   npm run bench:server -- [--quick] [--rounds N] [--seconds S] [--only NAME] [--size MB] [--no-start] [--no-load] [--no-access]
+ *   npm run bench:server -- [--quick] [--rounds N] [--seconds S] [--only NAME] [--size MB]
+ *                           [--no-start] [--no-load] [--no-access] [--no-large]
  *
  * `ETCDKIT_SUBJECT=3.6` puts a real etcd in our place, which shows how much the ratios vary by themselves.
  */
@@ -16,6 +17,7 @@ import type { EtcdServer, StartOptions } from '../oracle/etcd.ts';
 import { startSubject, subjectProgram } from '../oracle/subject.ts';
 import { median } from './measure.ts';
 import { ACCESS_LOADS, accessRound, type AccessResult, SETTINGS } from './server-access.ts';
+import { fillRanges, runScenario, SCENARIOS, type ScenarioResult } from './server-large-reads.ts';
 import { LOADS, fill, runLoadOn } from './server-loads.ts';
 import type { Load, LoadResult } from './server-loads.ts';
 import { backupOf, measureStart, restored } from './server-start.ts';
@@ -30,6 +32,7 @@ const { values } = parseArgs({
     size: { type: 'string' },
     'no-start': { type: 'boolean', default: false },
     'no-load': { type: 'boolean', default: false },
+    'no-large': { type: 'boolean', default: false },
     'no-access': { type: 'boolean', default: false },
   },
 });
@@ -142,6 +145,49 @@ async function benchLoads(scratch: string): Promise<void> {
   printLoads(results);
 }
 
+/** Runs each scenario on fresh servers, one at a time, because a server may stay busy after its clients have left. */
+async function benchLargeReads(scratch: string): Promise<void> {
+  say(`\n${rounds} rounds for each scenario with large reads\n`);
+  const names = ['our delay, ms', 'their delay', 'delay', 'our reads /s', 'theirs /s', 'throughput'];
+  row(['scenario', ...names, 'our peak RSS, MB', 'their peak']);
+  row(Array.from({ length: 9 }, () => '---'));
+  for (const scenario of SCENARIOS.filter(({ name }) => name.includes(values.only))) {
+    const run =
+      (start: (options: StartOptions) => Promise<EtcdServer>) => async (): Promise<ScenarioResult> => {
+        const server = await start({ dataDir: join(scratch, 'large-reads'), env: FAIR });
+        try {
+          await fillRanges(server);
+          return await runScenario(server, scenario, seconds);
+        } finally {
+          await server.stop();
+          rmSync(server.dataDir, { recursive: true, force: true });
+        }
+      };
+    const pairs: Pair<ScenarioResult>[] = [];
+    for (let round = 0; round < rounds; round++)
+      pairs.push(
+        await inTurn(
+          round,
+          run(startSubject),
+          run((options) => startEtcd('3.6', options)),
+        ),
+      );
+    const both = (field: keyof ScenarioResult, unit = 1): string[] =>
+      (['ours', 'theirs'] as const).map((who) => (of(pairs, (pair) => pair[who][field]) / unit).toFixed(0));
+    const ratios = (field: keyof ScenarioResult): number[] =>
+      pairs.map(({ ours, theirs }) => ours[field] / theirs[field]);
+    const { name, delayGoal, throughputGoal } = scenario;
+    row([
+      name,
+      ...both('delayMs'),
+      ratio(ratios('delayMs'), delayGoal, true),
+      ...both('readsPerSecond'),
+      throughputGoal === undefined ? '' : ratio(ratios('readsPerSecond'), throughputGoal, false),
+      ...both('peakBytes', 1e6),
+    ]);
+  }
+}
+
 /** Compares each setting with etcd, and with the same server without authentication and TLS in the same round. */
 async function benchAccess(scratch: string): Promise<void> {
   const results: AccessResult[][] = [];
@@ -229,6 +275,7 @@ try {
     `${subjectProgram().label} beside etcd 3.6: ${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}, in ${scratch}`,
   );
   if (!values['no-load']) await benchLoads(scratch);
+  if (!values['no-large']) await benchLargeReads(scratch);
   if (!values['no-access']) await benchAccess(scratch);
   if (!values['no-start']) await benchStart(scratch);
 } finally {
