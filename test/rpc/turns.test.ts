@@ -67,10 +67,10 @@ async function start(t: TestContext, limits: Partial<Limits> = {}) {
   const seen = { records: 0, iteration: 0, iterationMax: 0, heldMax: 0 };
   const walk = core.keys.walk.bind(core.keys);
   core.keys.walk = (range, options, take) =>
-    walk(range, options, (stored) => {
+    walk(range, options, (record) => {
       seen.records++;
       seen.iterationMax = Math.max(seen.iterationMax, ++seen.iteration);
-      return take(stored);
+      return take(record);
     });
   const tick = (): void => {
     seen.iteration = 0;

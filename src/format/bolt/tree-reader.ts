@@ -15,6 +15,8 @@ import { LeafWalk } from './walk.ts';
 /** Number of leaves after which a scan switches to read-ahead. */
 const CACHED_LEAVES = 8;
 const VALUES_SIZE = 4096;
+/** A value that fills at least `1 / VIEW_DIVISOR` of its page is returned as a view, which keeps the page alive. */
+const VIEW_DIVISOR = 8;
 const FIRST_KEY = new Uint8Array(0);
 
 export interface TreeRow {
@@ -32,7 +34,7 @@ export class TreeReader {
   readonly cache: PageCache;
   readonly #pages: PageFile;
   readonly #checker: PageChecker;
-  /** Allocator for returned values. Its slabs are small, so a retained value keeps at most about one page alive. */
+  /** Allocator for small values. Its slabs are small, so a retained value keeps at most about one page alive. */
   readonly #values = new ValueSlab(VALUES_SIZE);
 
   /** `checker` must not claim pages, because this reader reads the same pages repeatedly. */
@@ -42,11 +44,13 @@ export class TreeReader {
     this.cache = new PageCache(pages, checker, cacheBytes);
   }
 
-  /** Returns a copy of the value of `key`, or undefined if it is absent. */
+  /** Returns the value of `key`, or undefined if it is absent. The value stays valid, and must not be modified. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     const leaf = this.#keptLeafOf(bucket, key) ?? this.#leafOf(bucket, key).leaf;
     const index = leaf.find(key);
-    return index < 0 ? undefined : this.#values.copy(leaf.value(index));
+    if (index < 0) return undefined;
+    const value = leaf.value(index);
+    return value.length * VIEW_DIVISOR >= leaf.bytes.length ? value : this.#values.copy(value);
   }
 
   /**

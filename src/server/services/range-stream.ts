@@ -10,7 +10,7 @@ import { inTurns, type Methods } from '../../rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { planOf } from '../../store/apply/range-plan.ts';
 import { type ReadContext, readRange } from '../../store/apply/range.ts';
-import { withoutValue } from '../../store/mvcc/key-value.ts';
+import { viewKeyValue, withoutValue } from '../../store/mvcc/key-value.ts';
 import { assertAmong, rangeOf } from '../../store/mvcc/key-values.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
@@ -99,14 +99,15 @@ function* readChunk(
   let left = progress?.left ?? Math.min(count, limit);
   const kvs: Uint8Array[] = [];
   let sizeBytes = 0;
-  let last = '';
-  yield* core.keys.walk({ ...range, key: progress?.key ?? range.key }, at, ({ key, bytes }) => {
+  yield* core.keys.walk({ ...range, key: progress?.key ?? range.key }, at, (bytes) => {
     kvs.push(request.keysOnly ? withoutValue(bytes) : bytes);
     at.meter.hold(bytes.length);
     sizeBytes += bytes.length;
-    last = key;
     return --left > 0 && sizeBytes < CHUNK_BYTES;
   });
   if (left === 0) return { rangeResponse: { header, kvs, more: count > limit, count } };
-  return { rangeResponse: { kvs }, next: { header, count, left, key: Buffer.from(`${last}\0`, 'latin1') } };
+  const last = kvs.at(-1)!;
+  const { keyStart, keyEnd } = viewKeyValue(last);
+  const key = Buffer.concat([last.subarray(keyStart, keyEnd), Uint8Array.of(0)]);
+  return { rangeResponse: { kvs }, next: { header, count, left, key } };
 }

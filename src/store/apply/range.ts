@@ -3,8 +3,8 @@ import { compareBytes } from '../../bytes/order.ts';
 import { type Meter, runAtOnce, type Steps } from '../../bytes/steps.ts';
 import type { RangeResponse } from '../../format/proto/kvpb.ts';
 import type { RangeRequest } from '../../format/proto/rpcpb.ts';
-import { valueOf, withoutValue } from '../mvcc/key-value.ts';
-import { assertAmong, type HeldRevisions, type KeyValues, rangeOf, type Stored } from '../mvcc/key-values.ts';
+import { valueOf, viewKeyValue, withoutValue } from '../mvcc/key-value.ts';
+import { assertAmong, type HeldRevisions, type KeyValues, rangeOf } from '../mvcc/key-values.ts';
 import { planOf, type RangePlan } from './range-plan.ts';
 
 /** Memory of a key that is kept for a response, in addition to its record. */
@@ -43,25 +43,38 @@ export function* readRange(
   const total = limit < Infinity ? yield* keys.countInSteps(range, at) : undefined;
   const keptMax = isInOrder ? limit + 1 : plan.lookedAtMax;
   const isCutEarly = request.keysOnly && rank !== 'value';
-  const found: Stored[] = [];
-  const visited = yield* keys.walk(range, at, (stored) => {
-    if (isWanted && !isWanted(stored)) return true;
-    const kept = isCutEarly ? { ...stored, bytes: withoutValue(stored.bytes) } : stored;
-    meter.hold(kept.bytes.length + KEPT_SIZE);
+  const found: Uint8Array[] = [];
+  const buffers = new Set<ArrayBufferLike>();
+  const visited = yield* keys.walk(range, at, (record) => {
+    if (isWanted && !isWanted(viewKeyValue(record))) return true;
+    const kept = isCutEarly ? withoutValue(record) : record;
+    meter.hold(KEPT_SIZE + addedSize(kept, buffers));
     return found.push(kept) < keptMax;
   });
   const given = sorted(found, plan).slice(0, limit);
-  const kvs = given.map(({ bytes }) => (request.keysOnly && !isCutEarly ? withoutValue(bytes) : bytes));
+  const kvs = request.keysOnly && !isCutEarly ? given.map(withoutValue) : given;
   return { kvs, more: found.length > limit, count: total ?? visited };
 }
 
+/** Returns the memory that keeping a record adds. A record may be a view, which keeps its whole buffer alive. */
+function addedSize(record: Uint8Array, buffers: Set<ArrayBufferLike>): number {
+  if (record.length < KEPT_SIZE) return record.length;
+  const { size } = buffers;
+  return buffers.add(record.buffer).size > size ? record.buffer.byteLength : 0;
+}
+
 /** Sorts `found`, which must be in ascending key order. */
-function sorted(found: Stored[], { rank, isDescending }: RangePlan): Stored[] {
+function sorted(found: Uint8Array[], { rank, isDescending }: RangePlan): Uint8Array[] {
   if (rank === 'key') return isDescending ? found.reverse() : found;
   const sign = isDescending ? -1 : 1;
-  if (rank !== 'value') return found.sort((a, b) => sign * (rank(a) - rank(b)));
-  return found
-    .map((stored) => ({ stored, value: valueOf(stored.bytes) }))
-    .sort((a, b) => sign * compareBytes(a.value, b.value))
-    .map(({ stored }) => stored);
+  const by = <V>(rankOf: (record: Uint8Array) => V, compare: (a: V, b: V) => number): Uint8Array[] =>
+    found
+      .map((record) => ({ record, value: rankOf(record) }))
+      .sort((a, b) => sign * compare(a.value, b.value))
+      .map(({ record }) => record);
+  if (rank === 'value') return by(valueOf, compareBytes);
+  return by(
+    (record) => rank(viewKeyValue(record)),
+    (a, b) => a - b,
+  );
 }

@@ -21,7 +21,7 @@ import {
   type TxnRequest,
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
-import { valueOf } from '../mvcc/key-value.ts';
+import { joinLease, valueOf, viewKeyValue } from '../mvcc/key-value.ts';
 import { assertAmong, type Head, type KeyValues, rangeOf, type Stored } from '../mvcc/key-values.ts';
 import type { Leases } from './leases.ts';
 import { answerRange, type ReadContext, readRange } from './range.ts';
@@ -86,11 +86,17 @@ function* holdsInSteps(
   const isOfValue = compare.target === COMPARE_TARGET.value;
   let isTrue = true;
   const range = rangeOf(compare.key, compare.rangeEnd);
-  const count = yield* keys.walk(range, { revision: held.revision, meter }, (stored) => {
-    isTrue = isOfValue ? agreesInValue(compare, stored) : agrees(compare, stored);
+  const count = yield* keys.walk(range, { revision: held.revision, meter }, (bytes) => {
+    isTrue = isOfValue ? agreesInValue(compare, { bytes }) : agrees(compare, headOf(bytes));
     return isTrue;
   });
   return count > 0 ? isTrue : !isOfValue && agrees(compare, NO_KEY);
+}
+
+/** Returns the fields of a record that comparisons use. */
+function headOf(record: Uint8Array): Head {
+  const { createRevision, modRevision, version, leaseLow, leaseHigh } = viewKeyValue(record);
+  return { key: '', createRevision, modRevision, version, lease: joinLease(leaseLow, leaseHigh) };
 }
 
 function changed<R>({ keys }: KeySpace, run: (change: KeyChange) => R): R {
@@ -175,7 +181,7 @@ function agrees(compare: Compare, head: Head): boolean {
 }
 
 /** Compares the value of an existing key. A missing key fails every comparison, even with the empty value. */
-function agreesInValue(compare: Compare, { bytes }: Stored): boolean {
+function agreesInValue(compare: Compare, { bytes }: Pick<Stored, 'bytes'>): boolean {
   return hasResult(compare, compareBytes(valueOf(bytes), compare.value ?? NOTHING));
 }
 

@@ -85,6 +85,8 @@ export interface StepOptions {
 }
 
 const LATELY_SIZE = 4 << 20;
+/** Number of records after which a walk bypasses the cache, which it would only displace. */
+const CACHED_COUNT = 128;
 /** Cost of finding a key in the index and of looking up its record, as a number of bytes that take as long. */
 const KEY_COST = 32;
 const RECORD_COST = 512;
@@ -195,13 +197,13 @@ export class KeyValues {
     }
   }
 
-  /** Passes the keys of {@link range} to `take` until it returns false. Returns the number of calls. */
-  *walk(range: KeyRange, options: StepOptions, take: (stored: Stored) => boolean): Steps<number> {
+  /** Passes the records of {@link range} to `take` until it returns false. Returns the number of calls. */
+  *walk(range: KeyRange, options: StepOptions, take: (record: Uint8Array) => boolean): Steps<number> {
     this.tally.ranges++;
-    return yield* this.#steps(range, options, (id, past, isLong) => {
-      const stored = this.#stored(id, past, !isLong);
-      options.meter.spend(RECORD_COST + stored.bytes.length);
-      return take(stored);
+    return yield* this.#steps(range, options, (id, past, count) => {
+      const record = count <= CACHED_COUNT ? this.#stored(id, past).bytes : this.#record();
+      options.meter.spend(RECORD_COST + record.length);
+      return take(record);
     });
   }
 
@@ -217,13 +219,12 @@ export class KeyValues {
   *#steps(
     { key, end }: KeyRange,
     { revision, meter }: StepOptions,
-    take: (id: number, past: number | undefined, isLong: boolean) => boolean,
+    take: (id: number, past: number | undefined, count: number) => boolean,
   ): Steps<number> {
     const keys = this.#keys;
     let count = 0;
     let from: Uint8Array | undefined = key;
-    for (let isLong = false; from; isLong = true) {
-      if (isLong) yield;
+    while (from) {
       const past = this.#unlessNewest(revision);
       const rest: KeyRange = { key: from, end };
       from = undefined;
@@ -234,9 +235,9 @@ export class KeyValues {
         }
         meter.spend(KEY_COST);
         if (!keys.seek(id, past)) return true;
-        count++;
-        return take(id, past, isLong);
+        return take(id, past, ++count);
       });
+      if (from) yield;
     }
     return count;
   }
@@ -294,16 +295,22 @@ export class KeyValues {
     };
   }
 
-  /** Reads a record. Long reads pass false for `isCached`, because they would only displace the cache. */
-  #stored(id: number, past: number | undefined, isCached = true): Stored {
+  /** Reads the record that the index found last. */
+  #record(): Uint8Array {
+    const { main, sub } = this.#keys;
+    const bytes = this.#backend.get('key', encodeRevision(main, sub));
+    if (!bytes) throw new CorruptError('mvcc.value', `the record of revision ${main}.${sub} is gone`);
+    return bytes;
+  }
+
+  #stored(id: number, past: number | undefined): Stored {
     const keys = this.#keys;
     keys.seek(id, past);
     const { main, sub, isNewest } = keys;
     const known = isNewest ? this.#lately.get(id, main, sub) : undefined;
     if (known) return known;
-    const bytes = this.#backend.get('key', encodeRevision(main, sub));
-    if (!bytes) throw new CorruptError('mvcc.value', `the record of revision ${main}.${sub} is gone`);
-    if (isNewest && isCached) {
+    const bytes = this.#record();
+    if (isNewest) {
       // Copies the bytes, because a cached view would retain its whole buffer.
       const stored = { ...this.#head(id), bytes: bytes.slice() };
       this.#lately.set(id, sub, stored);
