@@ -9,9 +9,10 @@ export class Writer {
   /** Bytes written so far. */
   size = 0;
 
-  constructor(capacity = 256) {
-    this.#bytes = new Uint8Array(capacity);
-    this.#view = new DataView(this.#bytes.buffer);
+  /** `space` is the initial capacity, or the buffer to write to. */
+  constructor(space: number | Uint8Array = 256) {
+    this.#bytes = typeof space === 'number' ? new Uint8Array(space) : space;
+    this.#view = new DataView(this.#bytes.buffer, this.#bytes.byteOffset);
   }
 
   /** Number of bytes that fit without growing. */

@@ -2,6 +2,7 @@
 import { FrameReader, frames, framedSize, wholeMessage } from './framing.ts';
 import type { Postponed } from './open-calls.ts';
 import type { UnaryHandler } from './handler-types.ts';
+import { releaseReplyBuffer } from './reply-buffers.ts';
 import { type Arrival, type CallHost, RESPONSE_HEADERS, ServerCall, WITH_TRAILERS } from './server-call.ts';
 import { RpcError, STATUS } from './status.ts';
 
@@ -120,7 +121,11 @@ export class UnaryCall extends ServerCall implements Postponed {
     if (pieces.length === 1) stream.end(pieces[0]);
     else {
       stream.cork();
-      for (const piece of pieces) stream.write(piece);
+      stream.write(pieces[0]);
+      stream.write(message, (error) => {
+        // After a reset, the socket may still be writing a part of the message.
+        if (!error && !this.isStreamGone) releaseReplyBuffer(message);
+      });
       stream.end();
     }
   }

@@ -5,6 +5,7 @@
 import type { Meter, Steps } from '../../bytes/steps.ts';
 import { Writer } from '../../bytes/writer.ts';
 import { type RangeResponse, rangeResponse, type TxnResponse, txnResponse } from '../../format/proto/kvpb.ts';
+import { takeReplyBuffer } from '../../rpc/reply-buffers.ts';
 import { valueFieldSize } from '../../store/mvcc/key-value.ts';
 
 /** Tags of `RangeResponse.kvs`, `TxnResponse.responses` and `ResponseOp.response_range`. */
@@ -51,7 +52,7 @@ function sizeOf(parts: readonly Part[]): number {
 function* joined(parts: readonly Part[], meter: Meter): Steps<Uint8Array> {
   const size = sizeOf(parts);
   meter.hold(size);
-  const writer = new Writer(size);
+  const writer = new Writer(takeReplyBuffer(size));
   for (const part of parts) {
     if (part instanceof Uint8Array) writer.bytes(part);
     else {
