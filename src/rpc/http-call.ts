@@ -39,16 +39,20 @@ export class HttpCall implements OpenCall, BodyAccount {
   isHeldUp = false;
   readonly #options: HttpCallOptions;
   readonly #headerBytes: number;
+  /** Largest size that the body has had, and whether the handler keeps it while it waits for turns. */
+  #bodyBytesMax = 0;
+  #isInTurns = false;
 
   constructor(options: HttpCallOptions) {
     this.#options = options;
     this.#headerBytes = options.rawHeaders.reduce((sum, text) => sum + text.length, 0);
   }
 
-  /** Size of the headers and of buffered body bytes that the handler has not read. */
+  /** Size of the headers and of buffered body bytes that the handler has not read or still keeps. */
   get requestBytes(): number {
     const { request } = this.#options;
-    return this.#headerBytes + request.readableLength + (request.stream?.readableLength ?? 0);
+    const keptBytes = this.#isInTurns ? this.#bodyBytesMax : 0;
+    return this.#headerBytes + keptBytes + request.readableLength + (request.stream?.readableLength ?? 0);
   }
 
   /** Buffered bytes of an unfinished response. A finished response counts towards `replyBytes` instead. */
@@ -59,6 +63,7 @@ export class HttpCall implements OpenCall, BodyAccount {
   hold(sizeBytes: number): void {
     const { calls, request } = this.#options;
     calls.holdBody(this, sizeBytes);
+    this.#bodyBytesMax = Math.max(this.#bodyBytesMax, sizeBytes);
     if (sizeBytes < HARMLESS_BYTES) this.proceed();
     else if (!this.isHeldUp && calls.isServerFull) {
       this.isHeldUp = true;
@@ -80,6 +85,7 @@ export class HttpCall implements OpenCall, BodyAccount {
   }
 
   inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    this.#isInTurns = true;
     return this.#options.calls.inTurns(this, work);
   }
 

@@ -1,4 +1,5 @@
 /** A call with one request and one reply. */
+import type { Work } from '../bytes/steps.ts';
 import { FrameReader, frames, framedSize, wholeMessage } from './framing.ts';
 import type { Postponed } from './open-calls.ts';
 import type { UnaryHandler } from './handler-types.ts';
@@ -13,6 +14,9 @@ export class UnaryCall extends ServerCall implements Postponed {
   #hasRequest = false;
   /** The request of a postponed call. */
   #postponed: Uint8Array | undefined;
+  #messageSize = 0;
+  /** Whether the handler keeps the request while it waits for turns. */
+  #isInTurns = false;
 
   constructor(host: CallHost, arrival: Arrival, handler: UnaryHandler) {
     super(host, arrival);
@@ -58,7 +62,13 @@ export class UnaryCall extends ServerCall implements Postponed {
   }
 
   protected override get unfinishedBytes(): number {
+    if (this.#isInTurns && !this.isOver) return this.#messageSize;
     return (this.#reader?.size ?? 0) + (this.#postponed?.length ?? 0);
+  }
+
+  override inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    this.#isInTurns = true;
+    return super.inTurns(work);
   }
 
   override isLate(nowMs: number, timeoutMs: number): boolean {
@@ -75,6 +85,7 @@ export class UnaryCall extends ServerCall implements Postponed {
 
   #take(request: Uint8Array): void {
     this.#hasRequest = true;
+    this.#messageSize = request.length;
     this.#reader = undefined;
     if (!this.host.isFull) return this.#run(request);
     this.#postponed = request;

@@ -203,8 +203,21 @@ test('large reads of many connections wait for memory, and all finish', async (t
   const channels = await Promise.all(idsOf(16).map(() => served.connect()));
   const replies = await Promise.all(channels.map((channel) => channel.unary(RANGE, LARGE)));
   assert.ok(replies.every((reply) => rangeResponse.decode(reply).kvs.length === RECORDS));
-  // The oldest read may count its copy of 4 MB just before it has to wait. Without waiting, the reads need 128 MB.
-  assert.ok(served.seen.heldMax < 29 * MB, `${served.seen.heldMax} bytes`);
+  // The oldest read may exceed the limit by its own 8 MB. Without waiting, the reads need 128 MB.
+  assert.ok(served.seen.heldMax < 33 * MB, `${served.seen.heldMax} bytes`);
+});
+
+test('counts the request of a read that waits for memory', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const served = await start(t, { heldBytesMax: 2 * MB });
+  served.dial().write(call(1));
+  await until(() => served.stats.replyBytes > 0, 'the memory is full');
+  const { records } = served.seen;
+  const request = rangeRequest.encode({ ...ALL, rangeEnd: text('l'.repeat(15_000)) });
+  served.dial().write(call(1, RANGE, request));
+  await until(() => served.seen.records > records, 'the read has begun');
+  t.mock.timers.tick(1000);
+  assert.ok(served.stats.requestBytes > request.length, `${served.stats.requestBytes} bytes`);
 });
 
 test('the gateway reads and converts a large range in turns', async (t) => {

@@ -47,7 +47,7 @@ export function rangeStreamService(
     const caller = await access.callerOf(call);
     caller.checkRead(request);
     let progress: Progress | undefined;
-    do {
+    for (let isLast = false; !isLast; isLast = !progress) {
       const message = await inTurns(call, function* (meter) {
         const { rangeResponse, next } = yield* core.keys.pinned((held) =>
           readChunk(core, request, { progress, meter, held }),
@@ -57,7 +57,7 @@ export function rangeStreamService(
       });
       await sendWaiting(call, message);
       if (call.signal.aborted) return;
-    } while (progress);
+    }
     caller.requireCurrent();
   });
   return { stream: { '/etcdserverpb.KV/RangeStream': handler } };
