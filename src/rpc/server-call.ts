@@ -11,7 +11,7 @@ import type { Limits } from './limits.ts';
 import type { Postponed } from './open-calls.ts';
 import type { Call } from './handler-types.ts';
 import type { ServerStats } from './stats.ts';
-import { RpcError, STATUS, type Status } from './status.ts';
+import { CANCELLED, RpcError, type Status, STATUS } from './status.ts';
 import { parseTimeout } from './timeout.ts';
 
 /** Logger for warnings to the operator. */
@@ -260,7 +260,7 @@ export abstract class ServerCall implements Call {
   takeClose(): void {
     const isReset = !this.#hasReset && this.stream.rstCode !== constants.NGHTTP2_NO_ERROR;
     this.host.callClosed(isReset, this);
-    if (this.conclude()) this.#abandon(new RpcError(STATUS.cancelled, 'context canceled'));
+    if (this.conclude()) this.#abandon(CANCELLED);
   }
 
   sendTrailers(): void {

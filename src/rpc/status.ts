@@ -32,3 +32,6 @@ export class RpcError extends ToolError {
     this.status = status;
   }
 }
+
+/** Error of a call whose client has left. It is shared, because a stack trace for each of many resets is costly. */
+export const CANCELLED = new RpcError(STATUS.cancelled, 'context canceled');

@@ -4,7 +4,7 @@
  * served between any two slices.
  */
 import type { Meter, Steps, Work } from '../bytes/steps.ts';
-import { RpcError, STATUS } from './status.ts';
+import { CANCELLED } from './status.ts';
 
 /** Cost of one slice, in bytes handled. A slice takes a few milliseconds at most. */
 export const SLICE_COST = 512 * 1024;
@@ -151,7 +151,7 @@ export class Lane {
 
   /** Runs the work of a call. Work that fits into the current slice finishes synchronously. */
   run(owner: JobOwner, work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
-    if (owner.isGone) throw cancelled();
+    if (owner.isGone) throw CANCELLED;
     const job = new Job(this, work);
     if (!this.isSpent && !this.#options.host.isOwing) {
       const reply = job.step();
@@ -172,7 +172,7 @@ export class Lane {
     if (!job) return;
     this.#jobs.delete(owner);
     job.reset();
-    job.settle!.reject(cancelled());
+    job.settle!.reject(CANCELLED);
   }
 
   /** Cancels all jobs after the connection has closed. */
@@ -231,5 +231,3 @@ export class Lane {
     return heldBytes <= heldBytesMax || heldBytes - this.turns.heldBytes < heldBytesMax / 2;
   }
 }
-
-const cancelled = (): RpcError => new RpcError(STATUS.cancelled, 'context canceled');
