@@ -3,6 +3,7 @@
  * current. A large read runs in slices, at the revision of its first slice.
  * etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
  */
+import type { Meter, Steps } from '../../bytes/steps.ts';
 import {
   compactionResponse,
   type DeleteRangeResponse,
@@ -18,6 +19,7 @@ import {
   deleteRangeRequest,
   putRequest,
   rangeRequest,
+  type RangeRequest,
   type TxnRequest,
   txnRequest,
 } from '../../format/proto/rpcpb.ts';
@@ -25,7 +27,7 @@ import { type Call, inTurns, type Methods } from '../../rpc/handler-types.ts';
 import { costOf } from '../../store/apply/quota.ts';
 import { readRange } from '../../store/apply/range.ts';
 import { readTxn } from '../../store/apply/txn.ts';
-import type { Access } from '../auth/access.ts';
+import { type Access, type Caller } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
@@ -42,6 +44,21 @@ export interface KvOptions {
 const SERVICE = '/etcdserverpb.KV';
 
 export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOptions): Methods {
+  // The generators are declared once, because V8 creates a prototype for each new generator function.
+  function* rangeReply(request: RangeRequest, caller: Caller, meter: Meter): Steps<Uint8Array> {
+    caller.checkRead(request);
+    const header = core.header();
+    const answer = yield* core.keys.pinned((held) => readRange(core.keys, request, { meter, held }));
+    caller.requireCurrent();
+    return yield* encodeRange({ ...answer, header }, meter);
+  }
+  function* txnReply(txn: TxnRequest, caller: Caller, meter: Meter): Steps<Uint8Array> {
+    caller.check('txn', { txn });
+    const header = core.header();
+    const answer = yield* core.keys.pinned((held) => readTxn(core.keys, txn, { meter, held }));
+    caller.requireCurrent();
+    return yield* encodeRanges({ ...answer, header }, meter);
+  }
   const proposeTxn = async (txn: TxnRequest, call: Call): Promise<TxnResponse> => {
     const caller = await access.callerOf(call);
     await admit(costOf({ txn }));
@@ -52,15 +69,7 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
     unary: {
       [`${SERVICE}/Range`]: unary(rangeRequest, rangeResponse, (request, call) => {
         checkRange(request);
-        return access.as(call, (caller) =>
-          inTurns(call, function* (meter) {
-            caller.checkRead(request);
-            const header = core.header();
-            const answer = yield* core.keys.pinned((held) => readRange(core.keys, request, { meter, held }));
-            caller.requireCurrent();
-            return yield* encodeRange({ ...answer, header }, meter);
-          }),
-        );
+        return access.as(call, (caller) => inTurns(call, (meter) => rangeReply(request, caller, meter)));
       }),
 
       [`${SERVICE}/Put`]: unary(putRequest, putResponse, async (put, call) => {
@@ -85,15 +94,7 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
       [`${SERVICE}/Txn`]: unary(txnRequest, txnResponse, (txn, call) => {
         checkTxn(txn, txnOperationsMax);
         if (!isReadOnly(txn)) return proposeTxn(txn, call);
-        return access.as(call, (caller) =>
-          inTurns(call, function* (meter) {
-            caller.check('txn', { txn });
-            const header = core.header();
-            const answer = yield* core.keys.pinned((held) => readTxn(core.keys, txn, { meter, held }));
-            caller.requireCurrent();
-            return yield* encodeRanges({ ...answer, header }, meter);
-          }),
-        );
+        return access.as(call, (caller) => inTurns(call, (meter) => txnReply(txn, caller, meter)));
       }),
 
       [`${SERVICE}/Compact`]: unary(compactionRequest, compactionResponse, async (compaction) => {
