@@ -14,17 +14,33 @@ import { scratch } from '../../../support/scratch.ts';
 const ENTRIES = 40_000;
 const FILE_SIZE = 64_000_000;
 
-/** Worker that writes a segment in whole pages like etcd, so that a record may be partly written. */
+/**
+ * Worker that writes a segment in whole pages like etcd, so that a record may be partly written. It stalls once, as on a
+ * busy machine. After the last page it repeats the last byte, so that the file never stops changing.
+ */
 const WRITER = `
 const { openSync, writeSync } = require('node:fs');
-const { parentPort, workerData: { path, bytes, start } } = require('node:worker_threads');
+const { parentPort, workerData: { path, bytes, start, writes } } = require('node:worker_threads');
 const fd = openSync(path, 'r+');
 parentPort.postMessage('started');
-for (let at = start, turn = 0; at < bytes.length; turn++) {
+for (let at = start, turn = 0; ; turn++) {
   at += writeSync(fd, bytes, at, Math.min(bytes.length - at, 4096 * (1 + turn % 3)), at);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.2);
+  if (at === bytes.length) {
+    at--;
+    parentPort.postMessage('complete');
+  }
+  Atomics.add(writes, 0, 1);
+  Atomics.notify(writes, 0);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, turn === 5 ? 200 : 0.2);
 }
 `;
+
+/** Blocks until the writer has begun and finished another write. */
+function awaitWrite(writes: Int32Array): void {
+  const first = Atomics.load(writes, 0);
+  for (let seen = first; seen < first + 2; seen = Atomics.load(writes, 0))
+    assert.notEqual(Atomics.wait(writes, 0, seen, 60_000), 'timed-out');
+}
 
 test('reads a growing WAL without wrong entries or false findings', async (t) => {
   const frames = new FrameBuffer({ zeros: 'write', crc: 0 });
@@ -39,11 +55,12 @@ test('reads a growing WAL without wrong entries or false findings', async (t) =>
   writeFileSync(path, frames.view().subarray(0, start));
   truncateSync(path, FILE_SIZE);
   const bytes = frames.view().slice();
-  const writer = new Worker(WRITER, { eval: true, workerData: { path, bytes, start } });
+  const writes = new Int32Array(new SharedArrayBuffer(4));
+  const writer = new Worker(WRITER, { eval: true, workerData: { path, bytes, start, writes } });
   t.after(() => writer.terminate());
   await new Promise((resolve) => writer.once('message', resolve));
   let isWriting = true;
-  writer.once('exit', () => (isWriting = false));
+  writer.once('message', () => (isWriting = false));
 
   const counts: number[] = [];
   let changes = 0;
@@ -51,8 +68,12 @@ test('reads a growing WAL without wrong entries or false findings', async (t) =>
     const found: Finding[] = [];
     const options = { label: '', findings: (one: Finding) => found.push(one), hasRecords: turn % 2 === 0 };
     let last = 0;
+    let isFirst = true;
     try {
       await walkLog(openLog(directory), options, plainContext(), (event) => {
+        // Without a write during the walk, a partial record is a torn record, and the walk must report it.
+        if (isFirst) awaitWrite(writes);
+        isFirst = false;
         if (event.kind === 'record') assert.equal(event.record.fault, undefined);
         if (event.kind === 'entry') assert.equal(event.index, ++last);
       });
