@@ -3,9 +3,10 @@ import { hasDebugFlag } from './argv.ts';
 import { describeError, endNow, endWith, EXIT_CODES } from './exit.ts';
 import { writeError } from './output.ts';
 import { run } from './run.ts';
-import { styleOf } from './style.ts';
+import { isNamedEtcd, styleOf } from './style.ts';
 
-const [, programPath = '', ...argv] = process.argv;
+const [, programPath = '', ...words] = process.argv;
+const argv = isNamedEtcd(programPath) ? ['serve', ...words] : words;
 
 for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
   process.on(event, (error: unknown) => {

@@ -15,6 +15,8 @@ export interface Style {
   shapes: Compat;
   /** Program name in usage lines and etcdutl's messages. */
   program: 'etcdkit' | 'etcdutl';
+  /** Whether the program is named `etcd`, which stands for `etcdkit serve`. */
+  isEtcd?: true;
 }
 
 /** The environment variable for scripts that cannot add a flag. */
@@ -39,10 +41,16 @@ export function styleOf(compat: Compat | undefined): Style {
 
 /** Returns the style. Throws `usage` for an unknown etcdutl version. */
 export function chooseStyle({ programPath, variable, flag }: Surroundings): Style {
+  if (isNamedEtcd(programPath)) return { ...styleOf(undefined), isEtcd: true };
   if (flag !== undefined) return styleOf(readCompat(flag, flagText('compat')));
   if (variable !== undefined && variable !== '') return styleOf(readCompat(variable, COMPAT_VARIABLE));
   const name = programPath.slice(Math.max(programPath.lastIndexOf('/'), programPath.lastIndexOf('\\')) + 1);
   return styleOf(/^etcdutl(\.[cm]?js)?$/.test(name) ? '3.6' : undefined);
+}
+
+/** Returns whether the executable, or the link to it, is named `etcd`. */
+export function isNamedEtcd(programPath: string): boolean {
+  return /(^|[/\\])etcd(\.[cm]?js)?$/.test(programPath);
 }
 
 function readCompat(value: string, from: string): Compat | undefined {

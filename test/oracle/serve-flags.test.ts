@@ -1,13 +1,15 @@
 /** Real etcd 3.6 and our CLI must print the same errors for invalid flags, variables and configuration files. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { configOf } from '../../src/cli/serve/config.ts';
-import { isServeFlag, SERVE_FLAGS } from '../../src/cli/serve/flags.ts';
+import { isServeFlag, SERVE_FLAG_NAMES, SERVE_FLAGS } from '../../src/cli/serve/flags.ts';
 import { collectSettings } from '../../src/cli/serve/settings.ts';
 import { ToolError } from '../../src/errors.ts';
 import { planFirstMember } from '../../src/server/start/first-member.ts';
+import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { runTool, skipReason } from './etcd.ts';
 
@@ -114,3 +116,72 @@ test('our flags match those of etcd 3.6, apart from our own additions', { skip }
     assert.equal(SERVE_FLAGS[name].default ?? 'false', value, name);
   }
 });
+
+/** Old names for which only our server warns. etcd 3.7 has removed them too. */
+const SILENT_IN_ETCD = [
+  'experimental-peer-skip-client-san-verification',
+  'experimental-initial-corrupt-check',
+  'experimental-enable-lease-checkpoint',
+  'experimental-enable-lease-checkpoint-persist',
+  'experimental-stop-grpc-service-on-defrag',
+];
+
+test('deprecated flags log the warnings of etcd 3.6', { skip }, async (t) => {
+  const flags = new Map([
+    ['max-snapshots', '3'],
+    ['v2-deprecation', 'write-only'],
+  ]);
+  const samples = { text: 'x', list: 'x', boolean: 'false', integer: '0', duration: '7s' };
+  for (const name of SERVE_FLAG_NAMES) {
+    const { kind, treatment } = SERVE_FLAGS[name];
+    if (treatment.kind === 'alias') flags.set(name, samples[kind]);
+    if (treatment.kind === 'gate') flags.set(name, 'true');
+  }
+  // Only etcd 3.5 has this flag.
+  flags.delete('experimental-max-learners');
+  // etcd logs nothing if its configuration is invalid, so the start fails later, at the data directory.
+  const file = join(scratch(t), 'file');
+  writeFileSync(file, '');
+  const args = [...flags].map(([name, value]) => `--${name}=${value}`);
+  const { stderr } = await runTool('3.6', 'etcd', [...args, `--data-dir=${file}`]);
+  const theirs = [...stderr.matchAll(/"level":"warn".*"msg":"(--\S+ is deprecated[^"]*)"/g)].map(
+    ([, text]) => text!,
+  );
+  const ours = collectSettings({ flags, environment: {} })
+    .notes.filter(({ level }) => level === 'warn')
+    .map(({ message }) => message)
+    .filter((message) => !SILENT_IN_ETCD.some((name) => message.startsWith(`--${name} `)));
+  assert.equal(ours.length, flags.size - SILENT_IN_ETCD.length);
+  assert.deepEqual(ours.toSorted(), theirs.toSorted());
+});
+
+for (const version of ['3.5', '3.6', '3.7'] as const) {
+  test(`--v2-deprecation takes the stages of etcd ${version}`, { skip: skipReason(version) }, async () => {
+    for (const stage of [
+      'not-yet',
+      'write-only',
+      'write-only-skip-check',
+      'write-only-drop-data',
+      'gone',
+      'x',
+    ]) {
+      const { code } = await runTool(version, 'etcd', [`--v2-deprecation=${stage}`, '--version']);
+      const flags = new Map(Object.entries({ emulate: version, 'v2-deprecation': stage }));
+      const collect = (): unknown => collectSettings({ flags, environment: {} });
+      if (code === 0) assert.doesNotThrow(collect, stage);
+      else assert.throws(collect, { code: 'usage', message: new RegExp(`^invalid value "${stage}"`) });
+    }
+  });
+
+  test(`named etcd, prints the version like etcd ${version}`, { skip: skipReason(version) }, async (t) => {
+    const link = join(scratch(t), 'etcd');
+    symlinkSync(join(projectRoot(), 'bin', 'etcdkit.js'), link);
+    const flag = version === '3.5' ? '-version' : '--version';
+    const args = version === '3.6' ? [flag] : [flag, `--emulate=${version}`];
+    const env = { ETCD_CONFIG_FILE: 'absent.yml' };
+    const ours = execFileSync(process.execPath, [link, ...args], { encoding: 'utf8', env });
+    const { stdout } = await runTool(version, 'etcd', [flag], { env });
+    const withoutBuild = (text: string): string => text.replace(/^(Git SHA|Go Version): .+$/gm, '$1');
+    assert.equal(withoutBuild(ours), withoutBuild(stdout));
+  });
+}

@@ -1,6 +1,9 @@
 /** The `serve` command. */
 import { type CommandCall, defineCommand } from '../command.ts';
+import { writeOut } from '../output.ts';
 import { SERVE_FLAGS } from '../serve/flags.ts';
+import { UPSTREAM_VERSIONS } from '../style.ts';
+import { VERSION } from '../version.ts';
 import { printVersion } from './version.ts';
 
 export const serve = defineCommand({
@@ -10,6 +13,7 @@ export const serve = defineCommand({
     "Runs a single member on a data directory that stays compatible with etcd. Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file. Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged. --snapshot serves a backup, database or data directory without writing to it; an argument means the same.",
   operands: { usage: '[backup]', min: 0, max: 1, flag: 'snapshot', upstream: 'own' },
   flags: SERVE_FLAGS,
+  hasGoFlags: true,
   examples: [
     ['serve --data-dir /var/lib/etcd', 'run one member on localhost:2379'],
     ['serve backup.db', 'browse a backup with etcdctl'],
@@ -20,15 +24,24 @@ export const serve = defineCommand({
 });
 
 async function run(call: CommandCall): Promise<void> {
-  if (call.given.get('version') === 'true') {
-    const { collectSettings } = await import('../serve/settings.ts');
-    const { emulatedVersion } = await import('../serve/config.ts');
-    const { settings } = collectSettings({ flags: call.given, environment: call.environment });
-    return await printVersion({
-      style: { ...call.style, shapes: emulatedVersion(settings) ?? call.style.shapes },
-    });
-  }
+  if (call.given.get('version') === 'true') return await printServerVersion(call);
   const { startServer } = await import('../../server/server.ts');
   const { serveWith } = await import('../serve/run-server.ts');
   await serveWith(startServer, call);
+}
+
+/** Prints the version. As in etcd, variables and the configuration file are not read. */
+async function printServerVersion({ given, style }: CommandCall): Promise<void> {
+  const { collectSettings } = await import('../serve/settings.ts');
+  const { emulatedVersion } = await import('../serve/config.ts');
+  const flags = new Map([...given].filter(([name]) => name === 'emulate'));
+  const shapes = emulatedVersion(collectSettings({ flags, environment: {} }).settings) ?? style.shapes;
+  if (!style.isEtcd) return await printVersion({ style: { ...style, shapes } });
+  const lines = [
+    `etcd Version: ${UPSTREAM_VERSIONS[shapes]}`,
+    `Git SHA: Not provided (etcdkit ${VERSION})`,
+    `Go Version: none (Node.js ${process.version})`,
+    `Go OS/Arch: ${process.platform}/${process.arch === 'x64' ? 'amd64' : process.arch}`,
+  ];
+  writeOut(`${lines.join('\n')}\n`);
 }

@@ -91,7 +91,11 @@ function bracketed(host: string): string {
 }
 
 /** Go's names for signals. */
-const GO_NAMES: Partial<Record<NodeJS.Signals, string>> = { SIGTERM: 'terminated', SIGINT: 'interrupt' };
+const GO_NAMES: Partial<Record<NodeJS.Signals, string>> = {
+  SIGTERM: 'terminated',
+  SIGINT: 'interrupt',
+  SIGHUP: 'hangup',
+};
 
 interface Stopping {
   stop: StopSignal;

@@ -6,6 +6,7 @@
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { flagText, flagValues } from '../flags.ts';
 import { readConfigFile } from './config-file.ts';
+import { deprecationOf } from './deprecations.ts';
 import {
   isServeFlag,
   OWN_FLAGS,
@@ -104,6 +105,7 @@ export function collectSettings(given: Given): { settings: Settings; notes: Sett
   const gates = new Map<string, boolean>();
   const settled = new Map<ServeFlag, Setting>();
   for (const [name, setting] of raw) settle(name, setting, { raw, settled, gates, notes });
+  checkDeprecated(raw, file !== undefined, notes);
   readGates(settled.get('feature-gates'), gates);
   return { settings: new Settings(settled, gates, file !== undefined), notes };
 }
@@ -189,6 +191,13 @@ function fromFile(
     });
   for (const key of unknown)
     notes.push({ level: 'warn', fields: { key, path: file }, message: 'unknown key in configuration file' });
+  // etcd's sample file enables profiling, and many files are copies of it.
+  const profiling = settings.get('enable-pprof');
+  if (profiling?.text === 'true') {
+    settings.delete('enable-pprof');
+    const fields = { setting: profiling.origin, value: 'true', reason: SERVE_FLAGS['enable-pprof'].text };
+    notes.push({ level: 'warn', fields, message: 'setting has no effect' });
+  }
   return settings;
 }
 
@@ -232,7 +241,6 @@ function settleAlias(name: ServeFlag, of: ServeFlag, into: Settling): void {
       `cannot set ${flagText(name)} and ${flagText(of)} at the same time, please use ${flagText(of)} only`,
     );
   }
-  into.notes.push(deprecated(name, flagText(of)));
   settle(of, into.raw.get(name)!, into);
 }
 
@@ -246,14 +254,31 @@ function settleGate(name: ServeFlag, of: string, into: Settling): void {
       `cannot specify both flags: ${both} at the same time, please just use ${flagText('feature-gates')}`,
     );
   }
-  into.notes.push(deprecated(name, `${flagText('feature-gates')}=${of}=${text}`));
   into.gates.set(of, text === 'true');
 }
 
-function deprecated(name: ServeFlag, instead: string): SettingNote {
-  const message = `${flagText(name)} is deprecated; use ${instead} instead`;
-  return { level: 'warn', fields: {}, message };
+/** Warns about deprecated flags, and rejects a stage of `--v2-deprecation` that the emulated version does not have. */
+function checkDeprecated(
+  raw: ReadonlyMap<ServeFlag, Setting>,
+  isFromFile: boolean,
+  notes: SettingNote[],
+): void {
+  const is35 = raw.get('emulate')?.text === '3.5';
+  const stage = raw.get('v2-deprecation');
+  const stages = is35 ? ['not-yet', ...V2_STAGES] : V2_STAGES;
+  // etcd does not check the stage in a configuration file.
+  if (stage && !isFromFile && !stages.includes(stage.text))
+    throw new UsageError('usage', `invalid value ${JSON.stringify(stage.text)} for ${stage.origin}`, {
+      hint: `remove it, or use one of ${stages.join(', ')}`,
+    });
+  if (is35) return;
+  for (const [name, { text }] of raw) {
+    const message = deprecationOf(name, text);
+    if (message !== undefined) notes.push({ level: 'warn', fields: {}, message });
+  }
 }
+
+const V2_STAGES = ['write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'];
 
 /** Parses `Name=true,Other=false` (etcd v3.6 pkg/featuregate). */
 function readGates(setting: Setting | undefined, gates: Map<string, boolean>): void {

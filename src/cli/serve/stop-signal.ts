@@ -1,4 +1,4 @@
-/** Handles SIGTERM and Ctrl-C. The first signal stops the server gracefully; the second exits immediately. */
+/** Handles SIGTERM, SIGHUP and Ctrl-C. The first signal stops the server gracefully; the second exits immediately. */
 import { endNow, EXIT_CODES } from '../exit.ts';
 
 export interface StopSignal {
@@ -11,7 +11,7 @@ export interface StopSignal {
 export function stopSignal(): StopSignal {
   const controller = new AbortController();
   const arrived = new Promise<NodeJS.Signals>((resolve) => {
-    for (const name of ['SIGINT', 'SIGTERM'] as const) {
+    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       process.on(name, () => {
         if (controller.signal.aborted) endNow(EXIT_CODES.interrupted);
         controller.abort();

@@ -68,7 +68,7 @@ function run(t: TestContext, script: string, environment = process.env): Running
   return { child, lines, until, text: () => text };
 }
 
-test('keeps an archive unpacked while it is served', async (t) => {
+test('keeps an archive unpacked while it is served, and removes it after a hangup', async (t) => {
   const folder = scratch(t);
   const temporary = join(folder, 'temporary');
   mkdirSync(temporary);
@@ -87,7 +87,7 @@ test('keeps an archive unpacked while it is served', async (t) => {
     [40_992, path],
   );
   assert.equal(readdirSync(temporary).length, 1);
-  child.kill('SIGTERM');
+  child.kill('SIGHUP');
   assert.deepEqual(await once(child, 'close'), [0, null]);
   assert.deepEqual(readdirSync(temporary), []);
 });

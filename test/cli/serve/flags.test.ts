@@ -74,13 +74,18 @@ ${rows('idle', reason)}
 
 ## Refused
 
-These flags are rejected unless their value changes nothing, as in \`--enable-pprof=false\`.
+These flags are rejected unless their value changes nothing, as in \`--enable-pprof=false\`. In a configuration file,
+\`enable-pprof: true\` only logs a warning, because etcd's sample file has it.
 
 | flag | reason |
 |---|---|
 ${rows('refused', reason)}
 
 ## Old names
+
+Each old name logs etcd's deprecation warning, also the few for which etcd 3.6 logs none. \`--max-snapshots\` and
+\`--v2-deprecation\` log one too, and \`--v2-deprecation=not-yet\` is rejected. With \`--emulate 3.5\` there are no such
+warnings, and \`not-yet\` is accepted.
 
 | flag | replacement |
 |---|---|

@@ -89,7 +89,7 @@ test('rejects unsupported flags from any source unless the value is harmless', (
 });
 
 test('accepts flags without effect and logs the reason', () => {
-  const samples = { text: 'x', list: 'x', boolean: 'true', integer: '7', duration: '7s' };
+  const samples = { text: 'gone', list: 'x', boolean: 'true', integer: '7', duration: '7s' };
   for (const name of SERVE_FLAG_NAMES) {
     const { kind, treatment } = SERVE_FLAGS[name];
     if (treatment.kind !== 'idle') continue;
@@ -108,7 +108,7 @@ test('accepts an old name with a warning, but not together with the new name', (
   const collected = collect({ 'experimental-watch-progress-notify-interval': '5s' });
   assert.equal(collected.settings.duration('watch-progress-notify-interval'), 5000);
   assert.deepEqual(messages(collected), [
-    '--experimental-watch-progress-notify-interval is deprecated; use --watch-progress-notify-interval instead',
+    "--experimental-watch-progress-notify-interval is deprecated in v3.6 and will be decommissioned in v3.7. Use '--watch-progress-notify-interval' instead.",
   ]);
   assert.throws(
     () =>
@@ -122,6 +122,26 @@ test('accepts an old name with a warning, but not together with the new name', (
     },
   );
   assert.throws(() => collect({ 'experimental-memory-mlock': 'true' }), UnsupportedError);
+});
+
+test('accepts --v2-deprecation=not-yet only as etcd 3.5, which has no deprecation warnings', () => {
+  assert.throws(() => collect({}, { ETCD_V2_DEPRECATION: 'not-yet' }), {
+    message: 'invalid value "not-yet" for ETCD_V2_DEPRECATION',
+  });
+  assert.throws(() => collect({ emulate: '3.5', 'v2-deprecation': 'later' }), UsageError);
+  const old = collect({ emulate: '3.5', 'v2-deprecation': 'not-yet', 'max-snapshots': '3' });
+  assert.deepEqual(messages(old), ['setting has no effect']);
+});
+
+test('warns about enable-pprof in a configuration file', (t) => {
+  const file = join(scratch(t), 'etcd.yml');
+  const warningsFor = (value: boolean): unknown[] => {
+    writeFileSync(file, `enable-pprof: ${value}\n`);
+    const { notes } = collect({ 'config-file': file });
+    return notes.filter(({ level }) => level === 'warn').map(({ fields }) => fields['setting']);
+  };
+  assert.deepEqual(warningsFor(true), [`enable-pprof in ${file}`]);
+  assert.deepEqual(warningsFor(false), []);
 });
 
 test('resolves every old name and legacy switch', () => {
