@@ -7,6 +7,7 @@ import type { Applier, Outcome } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
 import type { KeyValues } from '../store/mvcc/key-values.ts';
 import type { ServerLog } from './log.ts';
+import { rpcErrorOf } from './rpc-errors.ts';
 
 export type { ServerLog as Log };
 
@@ -23,6 +24,12 @@ export interface Applied extends Outcome {
   index: number;
   /** Set only for a compaction request. Resolves when the compacted records have been removed. */
   compacted?: Promise<void>;
+}
+
+/** Returns `applied`. Throws etcd's error if the state machine rejected the request. */
+export function accepted(applied: Applied): Applied {
+  if (applied.rejection) throw rpcErrorOf(applied.rejection);
+  return applied;
 }
 
 export interface Core {

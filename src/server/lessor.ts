@@ -81,6 +81,8 @@ export class Lessor {
   readonly #checkpoints = new Deadlines();
   /** Revocations in progress. The promises never reject. */
   readonly #revoking = new Map<bigint, Promise<void>>();
+  /** Leases that never expire. */
+  #frozen = new Set<bigint>();
   #state: 'still' | 'running' | 'stopped' = 'still';
   /** Elapsed lease time in milliseconds. */
   #time = 0;
@@ -89,7 +91,7 @@ export class Lessor {
   #isLateTickSkipped = false;
   #cancelTick: (() => void) | undefined;
 
-  /** Creates a lessor whose leases do not expire until `start` is called. A mount never calls `start`. */
+  /** Creates a lessor whose leases do not expire until `start` is called. */
   constructor(options: LessorOptions) {
     this.#options = options;
     this.#seenAt = options.clock.now();
@@ -115,6 +117,12 @@ export class Lessor {
     this.#arm();
   }
 
+  /** Like `start`, but only leases that are granted from now on expire. */
+  startFrozen(): void {
+    this.#state = 'running';
+    this.#frozen = new Set(this.#options.leases.list());
+  }
+
   stop(): void {
     this.#state = 'stopped';
     this.#cancelTick?.();
@@ -131,6 +139,7 @@ export class Lessor {
 
   #revoked(id: bigint): void {
     this.counts.revoked++;
+    this.#frozen.delete(id);
     this.#expiries.delete(id);
     this.#checkpoints.delete(id);
   }
@@ -163,7 +172,7 @@ export class Lessor {
    * starts, and a checkpoint never shortens a renewed lease.
    */
   async renew(id: bigint): Promise<number> {
-    if (this.#state === 'still') return this.#options.leases.get(id)?.ttl ?? 0;
+    if (this.#state === 'still' || this.#frozen.has(id)) return this.#options.leases.get(id)?.ttl ?? 0;
     await this.#revoking.get(id);
     if ((this.#options.leases.get(id)?.remainingTtl ?? 0) > 0) {
       await this.#options.propose({ leaseCheckpoint: { checkpoints: [{ id, remainingTtl: 0n }] } });

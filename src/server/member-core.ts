@@ -5,6 +5,7 @@
 import type { MessageInit } from '../format/proto/field.ts';
 import type { ResponseHeader } from '../format/proto/kvpb.ts';
 import type { ConfChange } from '../format/proto/raftpb.ts';
+import { requestName } from '../format/proto/request.ts';
 import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import type { Applier, CommittedEntry } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
@@ -12,13 +13,12 @@ import type { KeyValues } from '../store/mvcc/key-values.ts';
 import { zerosOf } from '../store/snap-file.ts';
 import { BatchCommitter } from './commits.ts';
 import { Compactions } from './compactions.ts';
-import type { Applied, Core, Identity } from './core.ts';
+import { accepted, type Applied, type Core, type Identity } from './core.ts';
 import type { ServerLog } from './log.ts';
 import { raiseNoSpace } from './services/quota.ts';
 import type { OpenedMember } from './start/member-options.ts';
 import { raftSnapshotOf } from './start/membership.ts';
 import { Proposer } from './propose.ts';
-import { rpcErrorOf } from './rpc-errors.ts';
 import { Snapshots } from './raft-log/snapshots.ts';
 import type { Stats } from './monitor/stats.ts';
 
@@ -138,7 +138,10 @@ export class MemberCore implements Core {
   }
 
   async propose(request: MessageInit<InternalRaftRequest>): Promise<Applied> {
-    const applied = await this.#proposer.propose(request);
+    // As in etcd, a request that is applied counts as a success, even if the state machine rejects it.
+    const applied = await this.#stats.requests
+      .of(requestName(request))
+      .time(() => this.#proposer.propose(request));
     // A request that passed the quota check can still exceed the quota, because the database may have grown while the
     // request waited for the WAL.
     if (applied.isOverQuota) await raiseNoSpace(this);
@@ -176,9 +179,4 @@ export class MemberCore implements Core {
     await this.#snapshots.stop();
     await this.#opened.release();
   }
-}
-
-function accepted(applied: Applied): Applied {
-  if (applied.rejection) throw rpcErrorOf(applied.rejection);
-  return applied;
 }

@@ -209,9 +209,11 @@ class Server implements RunningServer {
       stats: this.#stats,
     });
     if (isTimed) this.#services.lessor.start();
+    else this.#services.lessor.startFrozen();
     const view = viewOf(core, {
       emulated,
       quotaBytes: config.quotaBytes,
+      stats: this.#stats.requests,
       services: this.#services,
     });
     return { methods: this.#services.methods, http: this.#httpHandlers(view) };

@@ -82,8 +82,13 @@ export function makeServices(core: Core, options: ServicesOptions): Services {
   const health = new Health();
   const admitBytes = (bytes: number): Promise<void> | undefined => admit(core, options.quotaBytes, bytes);
   const methods = [
-    kvService(core, { access, txnOperationsMax: options.txnOperationsMax, admit: admitBytes }),
-    rangeStreamService(core, { access, emulated: options.emulated }),
+    kvService(core, {
+      access,
+      stats: stats.requests,
+      txnOperationsMax: options.txnOperationsMax,
+      admit: admitBytes,
+    }),
+    rangeStreamService(core, { access, emulated: options.emulated, stats: stats.requests }),
     watchService(core, {
       access,
       hub,

@@ -6,7 +6,7 @@ export interface ServerTarget {
   core: Core;
   /** Emulated etcd version. */
   emulated: Version;
-  /** Whether leases expire. They never expire in a mount. */
+  /** Whether the leases in the data expire. In a mount, only leases that clients grant expire. */
   isTimed: boolean;
   /** Shuts down cleanly. No calls may follow. */
   stop(): Promise<void>;

@@ -179,8 +179,8 @@ test(
     assert.equal(await metric(server, 'etcdkit_password_jobs_refused_total'), 0);
     assert.equal(await metric(server, 'etcdkit_tokens_refused_total{reason="unknown"}'), STORM);
     const denied =
-      'grpc_server_handled_total{grpc_type="unary",grpc_service="etcdserverpb.Auth",grpc_method="UserAdd"';
-    assert.equal(await metric(server, `${denied},grpc_code="PermissionDenied"}`), STORM);
+      'grpc_server_handled_total{grpc_code="PermissionDenied",grpc_method="UserAdd",grpc_service="etcdserverpb.Auth",grpc_type="unary"}';
+    assert.equal(await metric(server, denied), STORM);
     await put(await server.connect({ metadata: { token: await logIn(hostile[0]!, 'root') } }), 'a', 'b');
   },
 );

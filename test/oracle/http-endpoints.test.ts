@@ -157,12 +157,8 @@ test('metrics have the names and types that dashboards use, and equal counts', {
     /^grpc_server_handled_total\{(?=.*code="OK").*method="(?:Put|Txn|DeleteRange|Compact|LeaseGrant)".*\} \d+$/gm;
   const values = (text: string): string[] => [
     ...EQUAL.map((name) => `${name} ${Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1])}`),
-    ...(text.match(calls) ?? []).map((line) => labelsInOrder(line)).toSorted(),
+    ...(text.match(calls) ?? []).toSorted(),
   ];
   assert.ok(values(texts[0]!).length > EQUAL.length);
   assert.deepEqual(values(texts[1]!), values(texts[0]!));
 });
-
-function labelsInOrder(line: string): string {
-  return line.replace(/\{(.*)\}/, (_, labels: string) => `{${labels.split(',').toSorted().join()}}`);
-}

@@ -27,6 +27,7 @@ async function ours(
   const view = healthyView(change);
   const stats = new Stats();
   stats.writes.applied('put', { isDone: true, tookMs: 1 });
+  stats.requests.ranges.time(() => {});
   const calls = new CallStats();
   const services = [{ unary: { '/etcdserverpb.KV/Put': () => new Uint8Array(0) } }];
   measured(services, { stats: calls, log: keptLog(), warningMs: 300 });
@@ -119,12 +120,12 @@ test('a listener for metrics', { skip: skipReason('3.6') }, async (t) => {
   const url = `http://127.0.0.1:${client}`;
   await start(t, '3.6', [`--listen-metrics-urls=${url}`]);
   const mine = await ours(t, RELEASES['3.6'], metricsHandler);
-  await assertEqual(url, mine, ['/health', '/livez?verbose', '/version', '/nonsense']);
+  await assertEqual(url, mine, ['/health', '/livez?verbose', '/version', '/debug/vars', '/nonsense']);
 });
 
 interface Family {
   type: string;
-  /** Label names, except `le`. */
+  /** Label names in the order of the text. */
   labels: string[];
   /** Histogram bucket bounds. */
   bounds: string[];
@@ -140,7 +141,7 @@ function familiesOf(text: string): Map<string, Family> {
     const bounds = values.flatMap(([, labels = '']) => /le="([^"]*)"/.exec(labels)?.[1] ?? []);
     families.set(name, {
       type,
-      labels: [...new Set(names)].filter((label) => label !== 'le').sort(),
+      labels: [...new Set(names)],
       bounds: [...new Set(bounds)].map((bound) => String(Number(bound.replace('+Inf', 'Infinity')))),
     });
   }
@@ -165,6 +166,8 @@ test(
     for (const [name, family] of own!) {
       // etcd has no equivalent of these metrics.
       if (name.startsWith('etcdkit_')) continue;
+      // etcd 3.7 added this metric. monitoring.test.ts compares it.
+      if (name === 'etcd_server_request_duration_seconds') continue;
       const expected = theirs!.get(name);
       // etcd exports these only after an alarm or a client call.
       if (name === 'etcd_debugging_server_alarms' || name === 'etcd_server_client_requests_total') continue;

@@ -256,6 +256,24 @@ test('clears the checkpoint and restores the full TTL on renewal', async () => {
   assert.deepEqual(bench.lessor.standing(1n), { grantedTtl: 1000, ttl: 1000 });
 });
 
+test('expires only new leases after a frozen start', async () => {
+  const bench = new Bench();
+  bench.hold(1n, 5);
+  bench.hold(2n, 5);
+  bench.lessor.startFrozen();
+  assert.equal(await bench.lessor.renew(1n), 5);
+  // A new lease takes the id of a revoked one.
+  bench.leases.onRevoke!(2n);
+  bench.grant(2n, 5);
+  await bench.clock.advance(4000);
+  await bench.lessor.renew(2n);
+  await bench.clock.advance(4000);
+  assert.deepEqual([...bench.table.keys()], [1n, 2n]);
+  await bench.clock.advance(60_000);
+  assert.deepEqual([...bench.table.keys()], [1n]);
+  assert.deepEqual(bench.lessor.standing(1n), { grantedTtl: 5, ttl: 5 });
+});
+
 test('expires no lease before start, and allows renewals', async () => {
   const bench = new Bench();
   bench.grant(1n, 5);

@@ -64,6 +64,6 @@ export function isV2Request(data: Uint8Array | undefined): boolean {
 }
 
 /** Returns the field name of the request, or undefined if the request type is unknown. */
-export function requestName(request: InternalRaftRequest): RequestName | undefined {
+export function requestName(request: Partial<Record<RequestName, unknown>>): RequestName | undefined {
   return REQUEST_NAMES.find((name) => request[name] !== undefined);
 }

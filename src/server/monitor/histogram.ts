@@ -25,6 +25,38 @@ export class Histogram {
   }
 }
 
+/** Durations in seconds, kept separately for successes and failures. */
+export class Durations {
+  readonly succeeded: Histogram;
+  readonly failed: Histogram;
+
+  constructor(bounds: readonly number[]) {
+    this.succeeded = new Histogram(bounds);
+    this.failed = new Histogram(bounds);
+  }
+
+  /** Calls `run` and records the time until it returns or throws, or until its promise settles. */
+  time<T>(run: () => T): T {
+    const began = performance.now();
+    let result: T;
+    try {
+      result = run();
+    } catch (error) {
+      this.failed.observe(secondsSince(began));
+      throw error;
+    }
+    if (result instanceof Promise) {
+      result.then(
+        () => this.succeeded.observe(secondsSince(began)),
+        () => this.failed.observe(secondsSince(began)),
+      );
+    } else this.succeeded.observe(secondsSince(began));
+    return result;
+  }
+}
+
+const secondsSince = (began: number): number => (performance.now() - began) / 1000;
+
 /** Returns `count` bounds that double from `start`, like etcd's buckets. */
 export function doublingBounds(start: number, count: number): number[] {
   return Array.from({ length: count }, (_, index) => start * 2 ** index);

@@ -1,9 +1,10 @@
 /**
- * HTTP endpoints: `/version`, `/health`, `/livez`, `/readyz`, `/metrics` and the gateway. Bodies, headers and status
- * codes match Go's net/http and etcd v3.6 (server/etcdserver/api/etcdhttp, server/embed/serve.go). Only the gateway
- * uses request bodies. Other bodies are discarded, and a large one closes the connection.
+ * HTTP endpoints: `/version`, `/health`, `/livez`, `/readyz`, `/metrics`, `/debug/vars` and the gateway. Bodies, headers
+ * and status codes match Go's net/http and etcd v3.6 (server/etcdserver/api/etcdhttp, server/embed/serve.go). Only the
+ * gateway uses request bodies. Other bodies are discarded, and a large one closes the connection.
  */
 import type { ServerLog } from '../log.ts';
+import { debugVars } from './debug-vars.ts';
 import { checksOf, type HealthCheck, readHealth, runChecks } from './health.ts';
 import {
   fail,
@@ -43,6 +44,7 @@ interface HttpGateway {
 export function http1Handler(options: HttpOptions): EndpointHandler {
   const routes = routesOf(options);
   routes.set('/version', (exchange) => answerVersion(exchange, options));
+  routes.set('/debug/vars', (exchange) => answerVars(exchange, options));
   return clientHandler(options, (request, response) => route(routes, request, response, options.log));
 }
 
@@ -157,6 +159,12 @@ function answerVersion(exchange: Exchange, { view }: HttpOptions): void {
     ...(view.serverVersion.startsWith('3.5.') ? {} : { storage: view.storageVersion ?? 'unknown' }),
   };
   exchange.response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(versions));
+}
+
+function answerVars(exchange: Exchange, { view }: HttpOptions): void {
+  if (!isGet(exchange)) return;
+  const text = debugVars(view);
+  exchange.response.writeHead(200, { 'content-type': 'application/json; charset=utf-8' }).end(text);
 }
 
 async function answerHealth(exchange: Exchange, { view, stats, log }: HttpOptions): Promise<void> {

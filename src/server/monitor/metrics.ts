@@ -7,7 +7,7 @@ import { formatId } from '../../format/ids.ts';
 import type { Limits } from '../../rpc/limits.ts';
 import type { HandshakeStats } from '../../rpc/secure.ts';
 import { STATUS } from '../../rpc/status.ts';
-import type { Histogram } from './histogram.ts';
+import { type Durations, type Histogram } from './histogram.ts';
 import type { CallStats, MethodStats } from './measure.ts';
 import { addOwn } from './own-metrics.ts';
 import { readProcess } from './process-stats.ts';
@@ -44,6 +44,7 @@ export function createMetrics(options: MetricsOptions): Metrics {
   const registry = new Registry();
   const add = new Adder(registry);
   addServer(add, options);
+  addRequests(add, options);
   addKeys(add, options);
   addDisk(add, options);
   addCalls(add, options);
@@ -58,11 +59,18 @@ export function createMetrics(options: MetricsOptions): Metrics {
   return { contentType: registry.contentType, text };
 }
 
+const capitalized = (name: string): string => `${name[0]!.toUpperCase()}${name.slice(1)}`;
+
 /** Go's names for the status codes. Go spells `Canceled` with one l. */
 const CODE_NAMES: readonly string[] = Object.keys(STATUS).map((name) => {
   if (name === 'ok') return 'OK';
-  return name === 'cancelled' ? 'Canceled' : `${name[0]!.toUpperCase()}${name.slice(1)}`;
+  return name === 'cancelled' ? 'Canceled' : capitalized(name);
 });
+
+/** Sorts labels by name, as Go's client does. Scripts that search the text rely on this order. */
+function sorted(labels: Labels): Labels {
+  return Object.fromEntries(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
 
 export class Adder {
   readonly #registry: Registry;
@@ -87,7 +95,7 @@ export class Adder {
       registers: [],
       collect() {
         this.reset();
-        for (const [labels, value] of read()) this.set(labels, value);
+        for (const [labels, value] of read()) this.set(sorted(labels), value);
       },
     });
     this.#registry.registerMetric(gauge);
@@ -101,7 +109,7 @@ export class Adder {
       registers: [],
       collect() {
         this.reset();
-        for (const [labels, value] of read()) this.inc(labels, value);
+        for (const [labels, value] of read()) this.inc(sorted(labels), value);
       },
     });
     this.#registry.registerMetric(counter);
@@ -146,7 +154,8 @@ class ReadHistogram extends Exposed {
   async getForPromString(): Promise<object> {
     const { name, help } = this.#options;
     const values: { metricName: string; labels: Record<string, string | number>; value: number }[] = [];
-    for (const [labels, histogram] of this.#read()) {
+    for (const [given, histogram] of this.#read()) {
+      const labels = sorted(given);
       let below = 0;
       for (const [index, count] of histogram.counts.entries()) {
         below += count;
@@ -177,7 +186,7 @@ function addServer(add: Adder, { stats, view }: MetricsOptions): void {
     ['version', 'op', 'success'],
     () =>
       [...writes.applies.values()].map(({ op, isDone, seconds }) => [
-        { version: 'v3', op: `${op[0]!.toUpperCase()}${op.slice(1)}`, success: String(isDone) },
+        { version: 'v3', op: capitalized(op), success: String(isDone) },
         seconds,
       ]),
   );
@@ -214,6 +223,23 @@ function checkLabels(key: string): Labels {
   return { type, name };
 }
 
+function addRequests(add: Adder, { stats: { requests } }: MetricsOptions): void {
+  add.histograms('etcd_server_range_duration_seconds', 'How long ranges took to read', ['success'], () =>
+    bySuccess({}, requests.ranges),
+  );
+  // etcd has this metric from v3.7 on.
+  add.histograms('etcd_server_request_duration_seconds', 'How long requests took', ['type', 'success'], () =>
+    [...requests.types].flatMap(([type, durations]) => bySuccess({ type: capitalized(type) }, durations)),
+  );
+}
+
+/** Returns the histograms that have values, each with its `success` label. */
+function bySuccess(labels: Labels, { succeeded, failed }: Durations): (readonly [Labels, Histogram])[] {
+  return [failed, succeeded]
+    .filter(({ count }) => count > 0)
+    .map((histogram) => [{ ...labels, success: String(histogram === succeeded) }, histogram]);
+}
+
 function addKeys(add: Adder, { stats, view }: MetricsOptions): void {
   const { compaction, watch } = stats;
   const debug = 'etcd_debugging_mvcc';
@@ -227,6 +253,7 @@ function addKeys(add: Adder, { stats, view }: MetricsOptions): void {
     'Bytes in use in the database',
     () => view.databaseInUseBytes,
   );
+  add.gauge('etcd_mvcc_db_open_read_transactions', 'Open views of the database', () => stats.disk.openViews);
   add.histogram('etcd_mvcc_hash_duration_seconds', 'Hashing the database', stats.disk.hash);
   add.histogram('etcd_mvcc_hash_rev_duration_seconds', 'Hashing up to a revision', stats.disk.hashRevision);
   add.gauge(`${debug}_keys_total`, 'Keys that exist', () => view.keyCount);

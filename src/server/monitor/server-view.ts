@@ -17,6 +17,7 @@ export interface ServerView {
   readonly clusterVersion: string | undefined;
   /** Storage version, such as `3.6.0`. Undefined if none is stored, as in etcd 3.5 and earlier. */
   readonly storageVersion: string | undefined;
+  readonly term: number;
   readonly hasLeader: boolean;
   readonly isLeader: boolean;
   readonly isLearner: boolean;

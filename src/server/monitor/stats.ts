@@ -2,9 +2,10 @@
  * Plain counters that are passed to each component when it is created. `metrics.ts` reads them at scrape time.
  * Histogram buckets match etcd's.
  */
+import type { RequestName } from '../../format/proto/request.ts';
 import { ServerStats } from '../../rpc/stats.ts';
 import { AccessStats } from '../auth/access-stats.ts';
-import { doublingBounds, Histogram } from './histogram.ts';
+import { doublingBounds, Durations, Histogram } from './histogram.ts';
 
 /** Returns a histogram of seconds, from 1 ms to 8 s. */
 const diskSeconds = (): Histogram => new Histogram(doublingBounds(0.001, 14));
@@ -33,6 +34,21 @@ export class WriteStats {
   }
 }
 
+/** Durations of requests, without decoding and encoding. */
+export class RequestStats {
+  /** Time to read a range from the store. */
+  readonly ranges = new Durations(doublingBounds(0.0001, 20));
+  /** Time to answer a request, by the name of its type. */
+  readonly types = new Map<string, Durations>();
+
+  of(type: RequestName | 'readonlyTxn' | undefined): Durations {
+    const name = type ?? 'unknown';
+    let known = this.types.get(name);
+    if (!known) this.types.set(name, (known = new Durations(doublingBounds(0.001, 14))));
+    return known;
+  }
+}
+
 export class CompactionStats {
   /** Duration of each compaction step. Requests are blocked while a step runs. */
   readonly pauseMs = new Histogram(doublingBounds(1, 13));
@@ -58,6 +74,8 @@ export class DiskStats {
   readonly backendCommit = diskSeconds();
   readonly backendDefrag = new Histogram(doublingBounds(0.1, 13));
   isDefragmenting = false;
+  /** Number of open views of the database. Each backup and each hash holds one. */
+  openViews = 0;
   /** Time to send a backup to a client. */
   readonly backendSnapshot = new Histogram(doublingBounds(0.01, 17));
   /** Time to sync a `.snap` file. */
@@ -77,6 +95,7 @@ export class HealthStats {
 /** All counters except those for calls (see `measure.ts`). */
 export class Stats {
   readonly writes = new WriteStats();
+  readonly requests = new RequestStats();
   readonly compaction = new CompactionStats();
   readonly watch = new WatchStats();
   /** Granted lease TTLs. */

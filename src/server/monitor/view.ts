@@ -7,10 +7,12 @@ import { releaseOf } from '../emulation.ts';
 import type { ActiveAlarm, ServerView } from './server-view.ts';
 import type { Services } from '../services.ts';
 import { clusterVersionOf, storedVersionOf } from '../versions.ts';
+import type { RequestStats } from './stats.ts';
 
 interface ViewOptions {
   emulated: Version;
   quotaBytes: number;
+  stats: RequestStats;
   services: Pick<Services, 'hub' | 'lessor'>;
 }
 
@@ -19,7 +21,7 @@ const PROBE = { key: Uint8Array.of(0), end: undefined };
 
 const ALL_KEYS = { key: Uint8Array.of(0), end: new Uint8Array() };
 
-export function viewOf(core: Core, { emulated, quotaBytes, services }: ViewOptions): ServerView {
+export function viewOf(core: Core, { emulated, quotaBytes, stats, services }: ViewOptions): ServerView {
   const { applier, backend, keys, identity } = core;
   return {
     memberId: identity.memberId,
@@ -32,6 +34,7 @@ export function viewOf(core: Core, { emulated, quotaBytes, services }: ViewOptio
       const version = storedVersionOf(backend);
       return version === '' ? undefined : version;
     },
+    term: core.term,
     hasLeader: true,
     isLeader: true,
     isLearner: false,
@@ -74,7 +77,7 @@ export function viewOf(core: Core, { emulated, quotaBytes, services }: ViewOptio
       });
     },
     async read() {
-      keys.range(PROBE);
+      stats.of('range').time(() => stats.ranges.time(() => keys.range(PROBE)));
     },
   };
 }

@@ -12,6 +12,8 @@ import type { Database } from '../../store/database.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { readOnlyError } from '../rpc-errors.ts';
 
+type Sizes = Pick<DurableBackend, 'sizeBytes' | 'inUseBytes'>;
+
 export interface MountBackendOptions {
   disk: Disk;
   database: Database<Source>;
@@ -19,27 +21,39 @@ export interface MountBackendOptions {
   rows: Backend;
   /** Whether the served rows are exactly those of the file. */
   isFileWhole: boolean;
-  /** Whether rows may be changed. */
-  isScratch: boolean;
+  /** The backend that holds the changes of clients. Undefined if rows may not be changed. */
+  scratch: Sizes | undefined;
   /** Closes the layers above the file. */
   close(): Promise<void>;
 }
 
 export class MountBackend implements DurableBackend {
   readonly #options: MountBackendOptions;
+  /** Sizes of the scratch backend while it was empty. */
+  readonly #empty: Sizes;
   #copies = new Set<Promise<unknown>>();
 
   constructor(options: MountBackendOptions) {
     this.#options = options;
+    this.#empty = {
+      sizeBytes: options.scratch?.sizeBytes ?? 0,
+      inUseBytes: options.scratch?.inUseBytes ?? 0,
+    };
   }
 
   get sizeBytes(): number {
-    return this.#options.database.bolt.sizeBytes;
+    return this.#withScratch('sizeBytes');
   }
 
-  /** Reports the whole file as in use, because a mount does not track free pages. */
+  /** Counts the whole file as in use, because a mount does not track its free pages. */
   get inUseBytes(): number {
-    return this.sizeBytes;
+    return Math.min(this.#withScratch('inUseBytes'), this.sizeBytes);
+  }
+
+  /** Returns the size of the file plus the growth of the scratch backend. */
+  #withScratch(size: keyof Sizes): number {
+    const { database, scratch } = this.#options;
+    return database.bolt.sizeBytes + (scratch?.[size] ?? 0) - this.#empty[size];
   }
 
   get pendingCount(): number {
@@ -79,12 +93,12 @@ export class MountBackend implements DurableBackend {
    * can change the rows, the view reads a temporary copy.
    */
   async openView(): Promise<DurableView> {
-    const { disk, database, rows, isFileWhole, isScratch } = this.#options;
+    const { disk, database, rows, isFileWhole, scratch } = this.#options;
     // Reuse the open file, because its path may refer to another file by now.
     if (isFileWhole)
       return new FileView({ ...prefixOf(database.source, database.bolt.sizeBytes), close() {} });
     const layout = { name: database.path, buckets: BUCKETS, pageSize: database.bolt.live.pageSize };
-    if (!isScratch) return new RowsView(rows, { ...layout, close() {} });
+    if (!scratch) return new RowsView(rows, { ...layout, close() {} });
     const copy = copyOfRows(disk, rows, { ...layout, directory: tmpdir() });
     this.#copies.add(copy);
     return copy.finally(() => this.#copies.delete(copy));

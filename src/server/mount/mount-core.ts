@@ -5,13 +5,15 @@
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type ConfChange, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
+import { requestName } from '../../format/proto/request.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import type { KeyValues } from '../../store/mvcc/key-values.ts';
 import type { Compactions, RunningCompaction } from '../compactions.ts';
-import type { Applied, Core, Identity } from '../core.ts';
+import { accepted, type Applied, type Core, type Identity } from '../core.ts';
 import type { ServerLog } from '../log.ts';
-import { readOnlyError, rpcErrorOf } from '../rpc-errors.ts';
+import type { RequestStats } from '../monitor/stats.ts';
+import { readOnlyError } from '../rpc-errors.ts';
 import type { MountBackend } from './mount-backend.ts';
 
 export interface MountCoreOptions {
@@ -20,6 +22,7 @@ export interface MountCoreOptions {
   identity: Identity;
   term: number;
   log: ServerLog;
+  stats: RequestStats;
   /** Runner for background compactions. Undefined for a read-only mount. */
   compactions: Compactions | undefined;
 }
@@ -32,15 +35,17 @@ export class MountCore implements Core {
   readonly term: number;
   readonly log: ServerLog;
   readonly #compactions: Compactions | undefined;
+  readonly #stats: RequestStats;
   appliedIndex: number;
 
-  constructor({ applier, backend, identity, term, log, compactions }: MountCoreOptions) {
+  constructor({ applier, backend, identity, term, log, stats, compactions }: MountCoreOptions) {
     this.applier = applier;
     this.keys = applier.keys;
     this.backend = backend;
     this.identity = identity;
     this.term = term;
     this.log = log;
+    this.#stats = stats;
     this.#compactions = compactions;
     this.appliedIndex = applier.consistentIndex;
     if (compactions && this.keys.pending) void compactions.run(this.#gated(this.keys.pending));
@@ -59,14 +64,16 @@ export class MountCore implements Core {
     return { clusterId, memberId, revision, raftTerm: this.term };
   }
 
-  propose(request: MessageInit<InternalRaftRequest>): Promise<Applied> {
-    return this.#apply(ENTRY_TYPE.normal, () =>
-      internalRaftRequest.encode({ ...request, header: { ...request.header, id: 1n } }),
+  async propose(request: MessageInit<InternalRaftRequest>): Promise<Applied> {
+    const encode = (): Uint8Array =>
+      internalRaftRequest.encode({ ...request, header: { ...request.header, id: 1n } });
+    return accepted(
+      await this.#stats.of(requestName(request)).time(() => this.#apply(ENTRY_TYPE.normal, encode)),
     );
   }
 
-  proposeChange(change: MessageInit<ConfChange>): Promise<Applied> {
-    return this.#apply(ENTRY_TYPE.confChange, () => confChange.encode(change));
+  async proposeChange(change: MessageInit<ConfChange>): Promise<Applied> {
+    return accepted(await this.#apply(ENTRY_TYPE.confChange, () => confChange.encode(change)));
   }
 
   /** Wraps a compaction so that it pauses while the backend is copying its rows. */
@@ -84,7 +91,6 @@ export class MountCore implements Core {
     while (this.backend.isCopying) await this.backend.settled();
     const index = ++this.appliedIndex;
     const outcome = this.applier.apply({ index, term: this.term, type, data });
-    if (outcome.rejection) throw rpcErrorOf(outcome.rejection);
     const applied = { ...outcome, index, revision: this.keys.revision };
     if (!outcome.compaction) return applied;
     return { ...applied, compacted: this.#compactions.run(this.#gated(outcome.compaction)) };

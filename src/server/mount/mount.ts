@@ -32,6 +32,7 @@ import { BatchCommitter } from '../commits.ts';
 import { Compactions } from '../compactions.ts';
 import type { ServerConfig, ServerContext, Target } from '../config.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
+import { shortestTtl } from '../lessor.ts';
 import type { ServerTarget } from '../target.ts';
 import type { Stats } from '../monitor/stats.ts';
 import { storageVersionOf } from '../versions.ts';
@@ -144,7 +145,7 @@ async function mount(
     const keys = await KeyValues.open(rows, pacer);
     assertHeld(keys, revision);
     keys.sort();
-    const applier = new Applier(rows, keys, { hasTerm });
+    const applier = new Applier(rows, keys, { hasTerm, leaseTtlMin: shortestTtl(config) });
     assertEnforceable(applier.users, target.path);
     if (applier.users.isEnabled && target.isAuthSkipped)
       log.warn({ path: target.path }, 'authentication is skipped: every client is root');
@@ -153,7 +154,7 @@ async function mount(
       database,
       rows,
       isFileWhole: !base && shown === last && !scratch,
-      isScratch: scratch !== undefined,
+      scratch: scratch?.upper,
       close: async () => scratch?.close(),
     });
     const compactions = scratch && new Compactions({ backend, log, stats: stats.compaction });
@@ -161,7 +162,15 @@ async function mount(
     const ids = members.map(({ id }) => id);
     const { raftTerm: term, ...owner } = walOwnerOf(rows, ids, segments);
     const name = members.find(({ id }) => id === owner.memberId)?.name ?? config.name;
-    const core = new MountCore({ applier, backend, identity: { ...owner, name }, term, log, compactions });
+    const core = new MountCore({
+      applier,
+      backend,
+      identity: { ...owner, name },
+      term,
+      log,
+      stats: stats.requests,
+      compactions,
+    });
     const took = `${Math.round(performance.now() - began)}ms`;
     log.info({ path: target.path, revision: keys.revision, took }, 'finished loading keys');
     return {
@@ -207,46 +216,46 @@ function assertHeld(keys: KeyValues, revision: number | undefined): void {
 
 interface Scratch {
   rows: Backend;
+  /** The backend that holds the changes. */
+  upper: BoltBackend;
   close(): Promise<void>;
 }
 
-/** Opens a writable layer in a temporary directory that is removed when the server stops. */
+/** Opens a writable layer in a temporary file. The file has no name, so even a killed server leaves nothing behind. */
 async function openScratch(
   shown: BackendView,
   { config, onFailure }: MountOptions,
   { disk }: ServerContext,
 ): Promise<Scratch> {
   const directory = makeTemporaryDirectory('scratch');
-  try {
-    const upper = await BoltBackend.open(disk, join(directory, 'db'), { isNew: true });
-    const committer = new BatchCommitter(upper, {
-      intervalMs: config.backendBatchIntervalMs,
-      changesMax: config.backendBatchLimit,
-      onFailure,
-    });
-    const layers = new Layers(shown, upper);
-    return {
-      rows: {
-        get: (bucket, key) => layers.get(bucket, key),
-        scan: (bucket, range) => layers.scan(bucket, range),
-        put(bucket, key, value) {
-          layers.put(bucket, key, value);
-          committer.changed();
-        },
-        delete(bucket, key) {
-          layers.delete(bucket, key);
-          committer.changed();
-        },
+  const upper = await BoltBackend.open(disk, join(directory, 'db'), { isNew: true }).finally(() =>
+    rmSync(directory, { recursive: true, force: true }),
+  );
+  const committer = new BatchCommitter(upper, {
+    intervalMs: config.backendBatchIntervalMs,
+    changesMax: config.backendBatchLimit,
+    onFailure,
+  });
+  const layers = new Layers(shown, upper);
+  return {
+    upper,
+    rows: {
+      get: (bucket, key) => layers.get(bucket, key),
+      scan: (bucket, range) => layers.scan(bucket, range),
+      put(bucket, key, value) {
+        layers.put(bucket, key, value);
+        committer.changed();
       },
-      async close() {
-        committer.stop();
-        await upper.close().finally(() => rmSync(directory, { recursive: true, force: true }));
+      delete(bucket, key) {
+        layers.delete(bucket, key);
+        committer.changed();
       },
-    };
-  } catch (error) {
-    rmSync(directory, { recursive: true, force: true });
-    throw error;
-  }
+    },
+    async close() {
+      committer.stop();
+      await upper.close();
+    },
+  };
 }
 
 function versionOf(rows: Backend): Version {

@@ -26,11 +26,13 @@ import { answerRange } from '../../store/apply/range.ts';
 import { applyTxn } from '../../store/apply/txn.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import type { RequestStats } from '../monitor/stats.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
 
 export interface KvOptions {
   access: Access;
+  stats: RequestStats;
   /** Maximum number of operations in one list of a transaction. */
   txnOperationsMax: number;
   /** Raises the alarm and throws NOSPACE if `bytes` would exceed the quota. */
@@ -39,17 +41,22 @@ export interface KvOptions {
 
 const SERVICE = '/etcdserverpb.KV';
 
-export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOptions): Methods {
+export function kvService(core: Core, { access, stats, txnOperationsMax, admit }: KvOptions): Methods {
   return {
     unary: {
       [`${SERVICE}/Range`]: unary(rangeRequest, rangeResponse, (request, call) => {
         checkRange(request);
-        return access.as(call, (caller) => {
-          caller.checkRead(request);
-          const answer = { ...answerRange(core.keys, request), header: core.header() };
-          caller.requireCurrent();
-          return answer;
-        });
+        return stats.of('range').time(() =>
+          access.as(call, (caller) => {
+            caller.checkRead(request);
+            const answer = {
+              ...stats.ranges.time(() => answerRange(core.keys, request)),
+              header: core.header(),
+            };
+            caller.requireCurrent();
+            return answer;
+          }),
+        );
       }),
 
       [`${SERVICE}/Put`]: unary(putRequest, putResponse, async (put, call) => {
@@ -75,10 +82,12 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
         checkTxn(txn, txnOperationsMax);
         const caller = await access.callerOf(call);
         if (isReadOnly(txn)) {
-          caller.check('txn', { txn });
-          const answer = { ...applyTxn(core.applier, txn), header: core.header() };
-          caller.requireCurrent();
-          return answer;
+          return stats.of('readonlyTxn').time(() => {
+            caller.check('txn', { txn });
+            const answer = { ...applyTxn(core.applier, txn), header: core.header() };
+            caller.requireCurrent();
+            return answer;
+          });
         }
         await admit(costOf({ txn }));
         const { response, revision } = await core.propose({ txn, header: caller.signature });

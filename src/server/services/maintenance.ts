@@ -30,7 +30,6 @@ import { hashKv } from '../../store/mvcc/hash.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
-import type { Histogram } from '../monitor/histogram.ts';
 import { etcdError, readOnlyError } from '../rpc-errors.ts';
 import { DiskStats } from '../monitor/stats.ts';
 import { downgradeOf, storageVersionOf } from '../versions.ts';
@@ -72,13 +71,13 @@ export function maintenanceService(core: Core, options: MaintenanceOptions): Met
         return {};
       }),
       '/etcdserverpb.Maintenance/Hash': unary(hashRequest, hashResponse, (_request, call) =>
-        onView(core, stats.hash, async (view) => {
+        onView(core, stats, 'hash', async (view) => {
           const hash = await hashDatabase(view.leaves(), pacerOf(call));
           return { header: core.header(), hash };
         }),
       ),
       '/etcdserverpb.Maintenance/HashKV': unary(hashKvRequest, hashKvResponse, ({ revision }, call) =>
-        onView(core, stats.hashRevision, async (view) => {
+        onView(core, stats, 'hashRevision', async (view) => {
           const current = core.keys.revision;
           // A negative revision counts as compacted.
           if (revision < 0n) throw etcdError('etcdserver: mvcc: required revision has been compacted');
@@ -102,7 +101,7 @@ export function maintenanceService(core: Core, options: MaintenanceOptions): Met
     stream: {
       '/etcdserverpb.Maintenance/Snapshot': snapshotHandler(core, {
         isVersionSent: isSince36,
-        onEnd: (tookMs) => stats.backendSnapshot.observe(tookMs / 1000),
+        stats,
       }),
     },
   };
@@ -183,14 +182,21 @@ function defragmenter(core: Core, { onDefrag, stats }: MaintenanceOptions): () =
 }
 
 /** Calls `run` with a point-in-time view of the database and records the duration. */
-async function onView<T>(core: Core, seconds: Histogram, run: (view: DurableView) => Promise<T>): Promise<T> {
+async function onView<T>(
+  core: Core,
+  stats: DiskStats,
+  kind: 'hash' | 'hashRevision',
+  run: (view: DurableView) => Promise<T>,
+): Promise<T> {
   const began = performance.now();
   const view = await core.backend.openView();
+  stats.openViews++;
   try {
     return await run(view);
   } finally {
     view.close();
-    seconds.observe((performance.now() - began) / 1000);
+    stats.openViews--;
+    stats[kind].observe((performance.now() - began) / 1000);
   }
 }
 

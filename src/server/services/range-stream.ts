@@ -15,6 +15,7 @@ import { rangeOf } from '../../store/mvcc/key-values.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import type { RequestStats } from '../monitor/stats.ts';
 import { checkRange } from './kv-checks.ts';
 import { sendWaiting, serverStream } from './method.ts';
 
@@ -25,13 +26,16 @@ const KEYS_PER_READ = 8;
 /** Returns the method. It answers UNIMPLEMENTED if an older etcd is emulated. */
 export function rangeStreamService(
   core: Core,
-  { access, emulated }: { access: Access; emulated: Version },
+  { access, emulated, stats }: { access: Access; emulated: Version; stats: RequestStats },
 ): Methods {
   const handler = serverStream(rangeRequest, async (request, call) => {
     checkStreamable(request, emulated);
     const caller = await access.callerOf(call);
     caller.checkRead(request);
-    for (const rangeResponse of chunksOf(core, request)) {
+    const chunks = chunksOf(core, request);
+    for (let isLast = false; !isLast;) {
+      const { value: rangeResponse, done } = stats.ranges.time(() => chunks.next());
+      isLast = done === true;
       await sendWaiting(call, rangeStreamResponse.encode({ rangeResponse }));
       // Yield to the event loop after each chunk. Otherwise a fast client would keep other calls from running.
       await setImmediate();
@@ -53,15 +57,18 @@ function checkStreamable(request: RangeRequest, emulated: Version): void {
 }
 
 /**
- * Yields the response to a range request in chunks. Throws `mvcc.future` for a future revision, and `mvcc.compacted` if
- * the revision is compacted before the last chunk has been read.
+ * Yields the response to a range request in chunks, and returns the last chunk. Throws `mvcc.future` for a future
+ * revision, and `mvcc.compacted` if the revision is compacted before the last chunk has been read.
  */
-function* chunksOf(core: Core, request: RangeRequest): Generator<MessageInit<RangeResponse>> {
+function* chunksOf(
+  core: Core,
+  request: RangeRequest,
+): Generator<MessageInit<RangeResponse>, MessageInit<RangeResponse>> {
   const header = core.header();
   const { rank, limit } = planOf(request);
   // Send a count, or a result that is not sorted by key, as a single chunk. etcd differs: if the request has a sort
   // target but no sort order, it sorts each chunk separately.
-  if (request.countOnly || rank !== 'key') return yield { ...answerRange(core.keys, request), header };
+  if (request.countOnly || rank !== 'key') return { ...answerRange(core.keys, request), header };
 
   const range = rangeOf(request.key, request.rangeEnd);
   const revision = request.revision > 0n ? Number(request.revision) : header.revision;
@@ -82,5 +89,5 @@ function* chunksOf(core: Core, request: RangeRequest): Generator<MessageInit<Ran
     }
     key = Buffer.from(`${found.at(-1)!.key}\0`, 'latin1');
   }
-  yield { header, kvs, more: count > limit, count };
+  return { header, kvs, more: count > limit, count };
 }

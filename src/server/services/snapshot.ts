@@ -8,6 +8,7 @@ import { snapshotRequest, snapshotResponse } from '../../format/proto/maintenanc
 import type { Stream, StreamHandler } from '../../rpc/handler-types.ts';
 import type { FileStream } from '../../store/backend/backend.ts';
 import type { Core } from '../core.ts';
+import type { DiskStats } from '../monitor/stats.ts';
 import { storedVersionOf } from '../versions.ts';
 import { sendWaiting, serverStream } from './method.ts';
 
@@ -16,14 +17,14 @@ const BLOB_BYTES = 32 << 10;
 interface SnapshotOptions {
   /** Whether each message includes the storage version, as it does since 3.6. */
   isVersionSent: boolean;
-  /** Called with the duration of each stream. */
-  onEnd?: (tookMs: number) => void;
+  stats: DiskStats;
 }
 
-export function snapshotHandler(core: Core, { isVersionSent, onEnd }: SnapshotOptions): StreamHandler {
+export function snapshotHandler(core: Core, { isVersionSent, stats }: SnapshotOptions): StreamHandler {
   return serverStream(snapshotRequest, async (_request, call) => {
     const version = isVersionSent ? storedVersionOf(core.backend) : '';
     const view = await core.backend.openView();
+    stats.openViews++;
     const startedAt = performance.now();
     try {
       const file = await view.openFile(new Pacer({ signal: call.signal }));
@@ -39,7 +40,8 @@ export function snapshotHandler(core: Core, { isVersionSent, onEnd }: SnapshotOp
       throw error;
     } finally {
       view.close();
-      onEnd?.(performance.now() - startedAt);
+      stats.openViews--;
+      stats.backendSnapshot.observe((performance.now() - startedAt) / 1000);
     }
   });
 }

@@ -11,6 +11,7 @@ export function healthyView(change: Partial<ServerView> = {}): Mutable<ServerVie
     serverVersion: '3.6.16',
     clusterVersion: '3.6.0',
     storageVersion: '3.6.0',
+    term: 2,
     hasLeader: true,
     isLeader: true,
     isLearner: false,

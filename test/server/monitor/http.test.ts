@@ -110,7 +110,7 @@ test('serves metrics', async (t) => {
   assert.match(body, /^etcd_server_has_leader 1$/m);
   assert.match(
     body,
-    /^etcd_server_healthchecks_total\{type="livez",name="serializable_read",status="success"\} 1$/m,
+    /^etcd_server_healthchecks_total\{name="serializable_read",status="success",type="livez"\} 1$/m,
   );
 });
 

@@ -61,7 +61,9 @@ test('reads values at scrape time', async () => {
   assert.match(await metrics.text(), /^etcd_mvcc_put_total 0$/m);
   tally.puts += 3;
   from.stats.disk.walWriteBytes = 4096;
+  from.stats.disk.openViews = 2;
   const text = await metrics.text();
+  assert.match(text, /^etcd_mvcc_db_open_read_transactions 2$/m);
   assert.match(text, /^etcd_mvcc_put_total 3$/m);
   assert.match(text, /^etcd_disk_wal_write_bytes_total 4096$/m);
   assert.match(await metrics.text(), /^etcd_mvcc_put_total 3$/m);
@@ -80,7 +82,7 @@ test('exports the server state with labels', async () => {
     'etcd_server_id{server_id="8e9e05c52164694d"}': 1,
     'etcd_server_version{server_version="3.6.16"}': 1,
     'etcd_cluster_version{cluster_version="3.6"}': 1,
-    'etcd_debugging_server_alarms{server_id="a",alarm_type="NOSPACE"}': 1,
+    'etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="a"}': 1,
   };
   for (const [key, value] of Object.entries(expected)) assert.equal(found.get(key), value, key);
 });
@@ -118,14 +120,14 @@ test('exports calls by method and code, and durations only in extensive mode', a
   put!.seconds.observe(0.02);
   from.calls.clientVersions.set('3.6', { unary: 5, stream: 0 });
   const found = await samples(from);
-  const labels = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
+  const labels = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"';
   assert.equal(found.get(`grpc_server_started_total{${labels}}`), 5);
-  assert.equal(found.get(`grpc_server_handled_total{${labels},grpc_code="OK"}`), 3);
-  assert.equal(found.get(`grpc_server_handled_total{${labels},grpc_code="Canceled"}`), 1);
-  assert.equal(found.get(`grpc_server_handled_total{${labels},grpc_code="ResourceExhausted"}`), 1);
-  assert.equal(found.get(`grpc_server_handled_total{${labels},grpc_code="Unavailable"}`), 0);
+  assert.equal(found.get(`grpc_server_handled_total{grpc_code="OK",${labels}}`), 3);
+  assert.equal(found.get(`grpc_server_handled_total{grpc_code="Canceled",${labels}}`), 1);
+  assert.equal(found.get(`grpc_server_handled_total{grpc_code="ResourceExhausted",${labels}}`), 1);
+  assert.equal(found.get(`grpc_server_handled_total{grpc_code="Unavailable",${labels}}`), 0);
   assert.equal(found.get(`grpc_server_handling_seconds_bucket{${labels},le="0.025"}`), 1);
-  assert.equal(found.get('etcd_server_client_requests_total{type="unary",client_api_version="3.6"}'), 5);
+  assert.equal(found.get('etcd_server_client_requests_total{client_api_version="3.6",type="unary"}'), 5);
   const basic = [...(await samples({ ...from, isExtensive: false })).keys()];
   assert.ok(!basic.some((key) => key.startsWith('grpc_server_handling_seconds')));
 });
@@ -165,10 +167,10 @@ test('exports apply durations by operation and success', async () => {
   from.stats.writes.applied('put', { isDone: false, tookMs: 3 });
   const found = await samples(from);
   const name = 'etcd_server_apply_duration_seconds';
-  const done = 'version="v3",op="Put",success="true"';
+  const done = 'op="Put",success="true",version="v3"';
   assert.equal(found.get(`${name}_bucket{${done},le="0.0001"}`), 0);
   assert.equal(found.get(`${name}_bucket{${done},le="0.0002"}`), 1);
-  assert.equal(found.get(`${name}_count{version="v3",op="Put",success="false"}`), 1);
+  assert.equal(found.get(`${name}_count{op="Put",success="false",version="v3"}`), 1);
 });
 
 test('shares one result between concurrent scrapes', async () => {

@@ -1,6 +1,7 @@
 /** Tests that the view always reflects the current state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RequestStats } from '../../../src/server/monitor/stats.ts';
 import { WatchHub } from '../../../src/store/mvcc/watch.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { viewOf } from '../../../src/server/monitor/view.ts';
@@ -13,6 +14,7 @@ function bench(options: MemoryCoreOptions = {}) {
   const hub = new WatchHub(core.keys, core.backend);
   const counts = { granted: 1, renewed: 2, revoked: 3, expired: 4 };
   const view = viewOf(core, {
+    stats: new RequestStats(),
     emulated: '3.6',
     quotaBytes: 77,
     services: { hub, lessor: { counts } as never },

@@ -77,7 +77,7 @@ test('serves scratch changes without modifying the input or leaving files behind
     const after = await mounted.all();
     assert.deepEqual(after, { ...before, [Object.keys(before)[0]!]: 'changed', 'zz/new': '1' });
     assert.deepEqual(await mounted.all(revision), before, 'the past is as it was');
-    assert.equal(readdirSync(folder).length, 1);
+    assert.deepEqual(readdirSync(folder), [], 'a kill would leave nothing');
     await mounted.stop();
   });
   assert.deepEqual(readdirSync(folder), []);

@@ -1,4 +1,5 @@
 /** Tests the KV service. */
+import { RequestStats } from '../../../src/server/monitor/stats.ts';
 import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -23,6 +24,7 @@ function bench(options: Partial<KvOptions> = {}, coreOptions: MemoryCoreOptions 
   const core = new MemoryCore(coreOptions);
   const methods = kvService(core, {
     access: OPEN_ACCESS,
+    stats: new RequestStats(),
     txnOperationsMax: 128,
     admit: async () => {},
     ...options,

@@ -4,6 +4,7 @@ import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { type RangeResponse, rangeStreamResponse } from '../../../src/format/proto/kvpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER, SORT_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
+import { RequestStats } from '../../../src/server/monitor/stats.ts';
 import { rangeStreamService } from '../../../src/server/services/range-stream.ts';
 import { answerRange } from '../../../src/store/apply/range.ts';
 import type { Version } from '../../../src/store/schema/buckets.ts';
@@ -33,7 +34,9 @@ async function stream(
   call.windowBytes = 1;
   call.drained = async () => void (await onChunk?.());
   call.request(rangeRequest.encode(request));
-  await rangeStreamService(core, { access: OPEN_ACCESS, emulated }).stream![PATH]!(call);
+  await rangeStreamService(core, { access: OPEN_ACCESS, emulated, stats: new RequestStats() }).stream![PATH]!(
+    call,
+  );
   return call.take().map((bytes) => rangeStreamResponse.decode(bytes).rangeResponse!);
 }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { snapshotRequest, snapshotResponse } from '../../../src/format/proto/maintenance-service.ts';
 import { CorruptError } from '../../../src/errors.ts';
+import { DiskStats } from '../../../src/server/monitor/stats.ts';
 import { snapshotHandler } from '../../../src/server/services/snapshot.ts';
 import type { DurableView } from '../../../src/store/backend/backend.ts';
 import { put } from '../../store/apply/state-machine.ts';
@@ -16,11 +17,11 @@ async function filled(): Promise<MemoryCore> {
   return core;
 }
 
-function start(core: MemoryCore, { room = Infinity, isVersionSent = true } = {}) {
+function start(core: MemoryCore, { room = Infinity, isVersionSent = true, stats = new DiskStats() } = {}) {
   const call = new FakeCall();
   call.room = room;
   call.push(snapshotRequest.encode({}));
-  const ended = snapshotHandler(core, { isVersionSent })(call);
+  const ended = snapshotHandler(core, { isVersionSent, stats })(call);
   return { call, ended };
 }
 
@@ -48,6 +49,20 @@ test('sends the database in 32 KiB chunks, followed by its SHA-256', async () =>
     core.told.map(([, message]) => message),
     ['sending database snapshot to client', 'successfully sent database snapshot to client'],
   );
+});
+
+test('counts its view as open until the backup ends', async () => {
+  const core = await filled();
+  const stats = new DiskStats();
+  const counts = new Set<number>();
+  const { call, ended } = start(core, { stats });
+  const send = call.send.bind(call);
+  call.send = (message) => {
+    counts.add(stats.openViews);
+    return send(message);
+  };
+  await ended;
+  assert.deepEqual([...counts, stats.openViews], [1, 0]);
 });
 
 test('omits the version for 3.5', async () => {
