@@ -14,6 +14,7 @@ import { MethodTable } from '../../src/rpc/methods.ts';
 import { STATUS } from '../../src/rpc/status.ts';
 import { SLICE_COST } from '../../src/rpc/turns.ts';
 import { Gateway } from '../../src/server/gateway/gateway.ts';
+import { RequestStats } from '../../src/server/monitor/stats.ts';
 import { kvService } from '../../src/server/services/kv.ts';
 import { rangeStreamService } from '../../src/server/services/range-stream.ts';
 import { MemoryCore } from '../server/memory-core.ts';
@@ -45,8 +46,13 @@ async function start(t: TestContext, limits: Partial<Limits> = {}) {
   const core = new MemoryCore();
   for (let i = 0; i < RECORDS; i++) await core.propose(put(`k${i}`, 'v'.repeat(VALUE_BYTES)));
   const services = [
-    kvService(core, { access: OPEN_ACCESS, txnOperationsMax: 128, admit: () => undefined }),
-    rangeStreamService(core, { access: OPEN_ACCESS, emulated: '3.7' }),
+    kvService(core, {
+      access: OPEN_ACCESS,
+      stats: new RequestStats(),
+      txnOperationsMax: 128,
+      admit: () => undefined,
+    }),
+    rangeStreamService(core, { access: OPEN_ACCESS, stats: new RequestStats(), emulated: '3.7' }),
   ];
   const methods = [deferred({ unary: [RANGE, TXN], stream: [STREAM] }, Promise.resolve(services))];
   const table = new MethodTable(methods);

@@ -1,4 +1,5 @@
 /** A histogram that records values without allocating. */
+import type { Steps } from '../../bytes/steps.ts';
 
 /** A histogram that counts each bucket separately. The counts are made cumulative when the metrics are exported. */
 export class Histogram {
@@ -24,6 +25,51 @@ export class Histogram {
     return this.counts.reduce((sum, count) => sum + count, 0);
   }
 }
+
+/** Durations in seconds, kept separately for successes and failures. */
+export class Durations {
+  readonly succeeded: Histogram;
+  readonly failed: Histogram;
+
+  constructor(bounds: readonly number[]) {
+    this.succeeded = new Histogram(bounds);
+    this.failed = new Histogram(bounds);
+  }
+
+  /** Calls `run` and records the time until it returns or throws, or until its promise settles. */
+  time<T>(run: () => T): T {
+    const began = performance.now();
+    let result: T;
+    try {
+      result = run();
+    } catch (error) {
+      this.failed.observe(secondsSince(began));
+      throw error;
+    }
+    if (result instanceof Promise) {
+      result.then(
+        () => this.succeeded.observe(secondsSince(began)),
+        () => this.failed.observe(secondsSince(began)),
+      );
+    } else this.succeeded.observe(secondsSince(began));
+    return result;
+  }
+
+  /** Like `time`, for work that pauses. Work that is discarded is not recorded. */
+  *timeSteps<T>(steps: Steps<T>): Steps<T> {
+    const began = performance.now();
+    try {
+      const result = yield* steps;
+      this.succeeded.observe(secondsSince(began));
+      return result;
+    } catch (error) {
+      this.failed.observe(secondsSince(began));
+      throw error;
+    }
+  }
+}
+
+const secondsSince = (began: number): number => (performance.now() - began) / 1000;
 
 /** Returns `count` bounds that double from `start`, like etcd's buckets. */
 export function doublingBounds(start: number, count: number): number[] {

@@ -29,12 +29,14 @@ import { readRange } from '../../store/apply/range.ts';
 import { readTxn } from '../../store/apply/txn.ts';
 import { type Access, type Caller } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import type { RequestStats } from '../monitor/stats.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
 import { encodeRange, encodeRanges } from './read-replies.ts';
 
 export interface KvOptions {
   access: Access;
+  stats: RequestStats;
   /** Maximum number of operations in one list of a transaction. */
   txnOperationsMax: number;
   /** Raises the alarm and throws NOSPACE if `bytes` would exceed the quota. */
@@ -43,12 +45,14 @@ export interface KvOptions {
 
 const SERVICE = '/etcdserverpb.KV';
 
-export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOptions): Methods {
+export function kvService(core: Core, { access, stats, txnOperationsMax, admit }: KvOptions): Methods {
   // The generators are declared once, because V8 creates a prototype for each new generator function.
   function* rangeReply(request: RangeRequest, caller: Caller, meter: Meter): Steps<Uint8Array> {
     caller.checkRead(request);
     const header = core.header();
-    const answer = yield* core.keys.pinned((held) => readRange(core.keys, request, { meter, held }));
+    const answer = yield* core.keys.pinned((held) =>
+      stats.ranges.timeSteps(readRange(core.keys, request, { meter, held })),
+    );
     caller.requireCurrent();
     return yield* encodeRange({ ...answer, header }, meter);
   }
@@ -69,7 +73,11 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
     unary: {
       [`${SERVICE}/Range`]: unary(rangeRequest, rangeResponse, (request, call) => {
         checkRange(request);
-        return access.as(call, (caller) => inTurns(call, (meter) => rangeReply(request, caller, meter)));
+        return stats
+          .of('range')
+          .time(() =>
+            access.as(call, (caller) => inTurns(call, (meter) => rangeReply(request, caller, meter))),
+          );
       }),
 
       [`${SERVICE}/Put`]: unary(putRequest, putResponse, async (put, call) => {
@@ -94,7 +102,9 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
       [`${SERVICE}/Txn`]: unary(txnRequest, txnResponse, (txn, call) => {
         checkTxn(txn, txnOperationsMax);
         if (!isReadOnly(txn)) return proposeTxn(txn, call);
-        return access.as(call, (caller) => inTurns(call, (meter) => txnReply(txn, caller, meter)));
+        return stats
+          .of('readonlyTxn')
+          .time(() => access.as(call, (caller) => inTurns(call, (meter) => txnReply(txn, caller, meter))));
       }),
 
       [`${SERVICE}/Compact`]: unary(compactionRequest, compactionResponse, async (compaction) => {

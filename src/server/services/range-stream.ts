@@ -15,6 +15,7 @@ import { assertAmong, rangeOf } from '../../store/mvcc/key-values.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import type { RequestStats } from '../monitor/stats.ts';
 import { checkRange } from './kv-checks.ts';
 import { sendWaiting, serverStream } from './method.ts';
 
@@ -40,7 +41,7 @@ interface Chunk {
 /** Returns the method. It answers UNIMPLEMENTED if an older etcd is emulated. */
 export function rangeStreamService(
   core: Core,
-  { access, emulated }: { access: Access; emulated: Version },
+  { access, emulated, stats }: { access: Access; emulated: Version; stats: RequestStats },
 ): Methods {
   const handler = serverStream(rangeRequest, async (request, call) => {
     checkStreamable(request, emulated);
@@ -50,7 +51,7 @@ export function rangeStreamService(
     for (let isLast = false; !isLast; isLast = !progress) {
       const message = await inTurns(call, function* (meter) {
         const { rangeResponse, next } = yield* core.keys.pinned((held) =>
-          readChunk(core, request, { progress, meter, held }),
+          stats.ranges.timeSteps(readChunk(core, request, { progress, meter, held })),
         );
         progress = next;
         return rangeStreamResponse.encode({ rangeResponse });

@@ -18,7 +18,7 @@ import {
 import { jsonInSteps, jsonOf } from '../../../src/format/proto/to-json.ts';
 import type { Call } from '../../../src/rpc/handler-types.ts';
 import { Compactions } from '../../../src/server/compactions.ts';
-import { Stats } from '../../../src/server/monitor/stats.ts';
+import { RequestStats, Stats } from '../../../src/server/monitor/stats.ts';
 import { kvService } from '../../../src/server/services/kv.ts';
 import { answerRange } from '../../../src/store/apply/range.ts';
 import { applyTxn } from '../../../src/store/apply/txn.ts';
@@ -74,7 +74,12 @@ async function disturbed(core: MemoryCore, method: string, request: Uint8Array):
       compacted = compactions.run(core.keys.compact(revision));
       await nextTurn();
     });
-  const service = kvService(core, { access: OPEN_ACCESS, txnOperationsMax: 128, admit: () => undefined });
+  const service = kvService(core, {
+    access: OPEN_ACCESS,
+    stats: new RequestStats(),
+    txnOperationsMax: 128,
+    admit: () => undefined,
+  });
   const reply = await service.unary![`/etcdserverpb.KV/${method}`]!(
     request,
     Object.assign(new FakeCall(), { inTurns }),
