@@ -3,6 +3,7 @@
  * calls need none of them. A call ends when its status is set or its client disconnects. Later events are ignored.
  */
 import { constants, type ServerHttp2Stream } from 'node:http2';
+import type { Work } from '../bytes/steps.ts';
 import { ToolError } from '../errors.ts';
 import { encodeGrpcMessage } from './grpc-message.ts';
 import { MessageSizeError } from './framing.ts';
@@ -10,7 +11,7 @@ import type { Limits } from './limits.ts';
 import type { Postponed } from './open-calls.ts';
 import type { Call } from './handler-types.ts';
 import type { ServerStats } from './stats.ts';
-import { RpcError, STATUS, type Status } from './status.ts';
+import { CANCELLED, RpcError, type Status, STATUS } from './status.ts';
 import { parseTimeout } from './timeout.ts';
 
 /** Logger for warnings to the operator. */
@@ -30,6 +31,7 @@ export interface CallHost {
   /** Whether new requests must be delayed with `postpone`. */
   readonly isFull: boolean;
   postpone(call: Postponed): void;
+  inTurns(call: ServerCall, work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array>;
   /** Counts a reply that is being sent. */
   replied(sizeBytes: number): void;
   /** Called when the call's stream closes. `isReset` is true if the client reset it. */
@@ -173,6 +175,14 @@ export abstract class ServerCall implements Call {
     return this.stream.destroyed || this.stream.closed;
   }
 
+  get isGone(): boolean {
+    return this.isOver || this.isStreamGone;
+  }
+
+  inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    return this.host.inTurns(this, work);
+  }
+
   /** Ends the call with the error that its handler threw. */
   fail(error: unknown): void {
     if (this.isOver) return;
@@ -250,7 +260,7 @@ export abstract class ServerCall implements Call {
   takeClose(): void {
     const isReset = !this.#hasReset && this.stream.rstCode !== constants.NGHTTP2_NO_ERROR;
     this.host.callClosed(isReset, this);
-    if (this.conclude()) this.#abandon(new RpcError(STATUS.cancelled, 'context canceled'));
+    if (this.conclude()) this.#abandon(CANCELLED);
   }
 
   sendTrailers(): void {

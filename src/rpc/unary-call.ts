@@ -1,7 +1,9 @@
 /** A call with one request and one reply. */
+import type { Work } from '../bytes/steps.ts';
 import { FrameReader, frames, framedSize, wholeMessage } from './framing.ts';
 import type { Postponed } from './open-calls.ts';
 import type { UnaryHandler } from './handler-types.ts';
+import { releaseReplyBuffer } from './reply-buffers.ts';
 import { type Arrival, type CallHost, RESPONSE_HEADERS, ServerCall, WITH_TRAILERS } from './server-call.ts';
 import { RpcError, STATUS } from './status.ts';
 
@@ -12,6 +14,9 @@ export class UnaryCall extends ServerCall implements Postponed {
   #hasRequest = false;
   /** The request of a postponed call. */
   #postponed: Uint8Array | undefined;
+  #messageSize = 0;
+  /** Whether the handler keeps the request while it waits for turns. */
+  #isInTurns = false;
 
   constructor(host: CallHost, arrival: Arrival, handler: UnaryHandler) {
     super(host, arrival);
@@ -57,7 +62,13 @@ export class UnaryCall extends ServerCall implements Postponed {
   }
 
   protected override get unfinishedBytes(): number {
+    if (this.#isInTurns && !this.isOver) return this.#messageSize;
     return (this.#reader?.size ?? 0) + (this.#postponed?.length ?? 0);
+  }
+
+  override inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    this.#isInTurns = true;
+    return super.inTurns(work);
   }
 
   override isLate(nowMs: number, timeoutMs: number): boolean {
@@ -74,6 +85,7 @@ export class UnaryCall extends ServerCall implements Postponed {
 
   #take(request: Uint8Array): void {
     this.#hasRequest = true;
+    this.#messageSize = request.length;
     this.#reader = undefined;
     if (!this.host.isFull) return this.#run(request);
     this.#postponed = request;
@@ -81,11 +93,11 @@ export class UnaryCall extends ServerCall implements Postponed {
     this.watchDeadline();
   }
 
-  /** Runs a postponed call after the client has read enough earlier replies. */
+  /** Runs a postponed call, unless it has ended meanwhile. */
   resume(): void {
     const request = this.#postponed;
     this.#postponed = undefined;
-    if (request && !this.isOver) this.#run(request);
+    if (request && !this.isGone) this.#run(request);
   }
 
   #run(request: Uint8Array): void {
@@ -120,7 +132,11 @@ export class UnaryCall extends ServerCall implements Postponed {
     if (pieces.length === 1) stream.end(pieces[0]);
     else {
       stream.cork();
-      for (const piece of pieces) stream.write(piece);
+      stream.write(pieces[0]);
+      stream.write(message, (error) => {
+        // After a reset, the socket may still be writing a part of the message.
+        if (!error && !this.isStreamGone) releaseReplyBuffer(message);
+      });
       stream.end();
     }
   }

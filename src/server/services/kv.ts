@@ -1,7 +1,9 @@
 /**
  * The KV service. Reads are served directly from the state, which is durable and, with a single member, always
- * current. etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
+ * current. A large read runs in slices, at the revision of its first slice.
+ * etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
  */
+import type { Meter, Steps } from '../../bytes/steps.ts';
 import {
   compactionResponse,
   type DeleteRangeResponse,
@@ -17,20 +19,24 @@ import {
   deleteRangeRequest,
   putRequest,
   rangeRequest,
+  type RangeRequest,
   type TxnRequest,
   txnRequest,
 } from '../../format/proto/rpcpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import { type Call, inTurns, type Methods } from '../../rpc/handler-types.ts';
 import { costOf } from '../../store/apply/quota.ts';
-import { answerRange } from '../../store/apply/range.ts';
-import { applyTxn } from '../../store/apply/txn.ts';
-import type { Access } from '../auth/access.ts';
+import { readRange } from '../../store/apply/range.ts';
+import { readTxn } from '../../store/apply/txn.ts';
+import { type Access, type Caller } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import type { RequestStats } from '../monitor/stats.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
+import { encodeRange, encodeRanges } from './read-replies.ts';
 
 export interface KvOptions {
   access: Access;
+  stats: RequestStats;
   /** Maximum number of operations in one list of a transaction. */
   txnOperationsMax: number;
   /** Raises the alarm and throws NOSPACE if `bytes` would exceed the quota. */
@@ -39,17 +45,39 @@ export interface KvOptions {
 
 const SERVICE = '/etcdserverpb.KV';
 
-export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOptions): Methods {
+export function kvService(core: Core, { access, stats, txnOperationsMax, admit }: KvOptions): Methods {
+  // The generators are declared once, because V8 creates a prototype for each new generator function.
+  function* rangeReply(request: RangeRequest, caller: Caller, meter: Meter): Steps<Uint8Array> {
+    caller.checkRead(request);
+    const header = core.header();
+    const answer = yield* core.keys.pinned((held) =>
+      stats.ranges.timeSteps(readRange(core.keys, request, { meter, held })),
+    );
+    caller.requireCurrent();
+    return yield* encodeRange({ ...answer, header }, meter);
+  }
+  function* txnReply(txn: TxnRequest, caller: Caller, meter: Meter): Steps<Uint8Array> {
+    caller.check('txn', { txn });
+    const header = core.header();
+    const answer = yield* core.keys.pinned((held) => readTxn(core.keys, txn, { meter, held }));
+    caller.requireCurrent();
+    return yield* encodeRanges({ ...answer, header }, meter);
+  }
+  const proposeTxn = async (txn: TxnRequest, call: Call): Promise<TxnResponse> => {
+    const caller = await access.callerOf(call);
+    await admit(costOf({ txn }));
+    const { response, revision } = await core.propose({ txn, header: caller.signature });
+    return { ...(response as TxnResponse), header: core.header(revision) };
+  };
   return {
     unary: {
       [`${SERVICE}/Range`]: unary(rangeRequest, rangeResponse, (request, call) => {
         checkRange(request);
-        return access.as(call, (caller) => {
-          caller.checkRead(request);
-          const answer = { ...answerRange(core.keys, request), header: core.header() };
-          caller.requireCurrent();
-          return answer;
-        });
+        return stats
+          .of('range')
+          .time(() =>
+            access.as(call, (caller) => inTurns(call, (meter) => rangeReply(request, caller, meter))),
+          );
       }),
 
       [`${SERVICE}/Put`]: unary(putRequest, putResponse, async (put, call) => {
@@ -71,18 +99,12 @@ export function kvService(core: Core, { access, txnOperationsMax, admit }: KvOpt
         },
       ),
 
-      [`${SERVICE}/Txn`]: unary(txnRequest, txnResponse, async (txn, call) => {
+      [`${SERVICE}/Txn`]: unary(txnRequest, txnResponse, (txn, call) => {
         checkTxn(txn, txnOperationsMax);
-        const caller = await access.callerOf(call);
-        if (isReadOnly(txn)) {
-          caller.check('txn', { txn });
-          const answer = { ...applyTxn(core.applier, txn), header: core.header() };
-          caller.requireCurrent();
-          return answer;
-        }
-        await admit(costOf({ txn }));
-        const { response, revision } = await core.propose({ txn, header: caller.signature });
-        return { ...(response as TxnResponse), header: core.header(revision) };
+        if (!isReadOnly(txn)) return proposeTxn(txn, call);
+        return stats
+          .of('readonlyTxn')
+          .time(() => access.as(call, (caller) => inTurns(call, (meter) => txnReply(txn, caller, meter))));
       }),
 
       [`${SERVICE}/Compact`]: unary(compactionRequest, compactionResponse, async (compaction) => {

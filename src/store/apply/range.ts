@@ -1,31 +1,80 @@
 /** Answers a RangeRequest like etcd, with filters, order and limit. Source: etcd v3.6 server/etcdserver/txn. */
 import { compareBytes } from '../../bytes/order.ts';
+import { type Meter, runAtOnce, type Steps } from '../../bytes/steps.ts';
 import type { RangeResponse } from '../../format/proto/kvpb.ts';
 import type { RangeRequest } from '../../format/proto/rpcpb.ts';
-import { valueOf, withoutValue } from '../mvcc/key-value.ts';
-import { type KeyValues, rangeOf, type Stored } from '../mvcc/key-values.ts';
+import { valueOf, viewKeyValue, withoutValue } from '../mvcc/key-value.ts';
+import { assertAmong, type HeldRevisions, type KeyValues, rangeOf } from '../mvcc/key-values.ts';
 import { planOf, type RangePlan } from './range-plan.ts';
+
+/** Memory of a key that is kept for a response, in addition to its record. */
+const KEPT_SIZE = 256;
+
+/** Context of a read in steps. */
+export interface ReadContext {
+  meter: Meter;
+  /** The state at the start of the read, from `KeyValues.pinned`. Only a read that never pauses may omit it. */
+  held?: HeldRevisions;
+}
 
 /** Returns the response without a header. Throws `mvcc.compacted` or `mvcc.future`. */
 export function answerRange(keys: KeyValues, request: RangeRequest): RangeResponse {
+  return runAtOnce((meter) => readRange(keys, request, { meter }));
+}
+
+/** Like {@link answerRange}, in steps. */
+export function* readRange(
+  keys: KeyValues,
+  request: RangeRequest,
+  { meter, held }: ReadContext,
+): Steps<RangeResponse> {
   const range = rangeOf(request.key, request.rangeEnd);
-  const revision = request.revision > 0n ? Number(request.revision) : undefined;
-  if (request.countOnly) return { kvs: [], more: false, count: keys.count(range, { revision }) };
+  const asked = request.revision > 0n ? Number(request.revision) : undefined;
+  if (asked !== undefined) assertAmong(held ?? keys, asked);
+  const at = { revision: asked ?? held?.revision, meter };
+  if (request.countOnly) {
+    keys.tally.ranges++;
+    return { kvs: [], more: false, count: yield* keys.countInSteps(range, at) };
+  }
   const plan = planOf(request);
-  const { found, count } = keys.page(range, { revision, limit: plan.lookedAtMax });
-  const kept = sorted(plan.isWanted ? found.filter(plan.isWanted) : found, plan);
-  const given = kept.length > plan.limit ? kept.slice(0, plan.limit) : kept;
-  const kvs = given.map(({ bytes }) => (request.keysOnly ? withoutValue(bytes) : bytes));
-  return { kvs, more: kept.length > plan.limit, count };
+  const { rank, limit, isWanted } = plan;
+  const isInOrder = rank === 'key' && !plan.isDescending;
+  // Count first if the walk may end early, because counting is cheap only until the next write.
+  const total = limit < Infinity ? yield* keys.countInSteps(range, at) : undefined;
+  const keptMax = isInOrder ? limit + 1 : plan.lookedAtMax;
+  const isCutEarly = request.keysOnly && rank !== 'value';
+  const found: Uint8Array[] = [];
+  const buffers = new Set<ArrayBufferLike>();
+  const visited = yield* keys.walk(range, at, (record) => {
+    if (isWanted && !isWanted(viewKeyValue(record))) return true;
+    const kept = isCutEarly ? withoutValue(record) : record;
+    meter.hold(KEPT_SIZE + addedSize(kept, buffers));
+    return found.push(kept) < keptMax;
+  });
+  const given = sorted(found, plan).slice(0, limit);
+  const kvs = request.keysOnly && !isCutEarly ? given.map(withoutValue) : given;
+  return { kvs, more: found.length > limit, count: total ?? visited };
+}
+
+/** Returns the memory that keeping a record adds. A record may be a view, which keeps its whole buffer alive. */
+function addedSize(record: Uint8Array, buffers: Set<ArrayBufferLike>): number {
+  if (record.length < KEPT_SIZE) return record.length;
+  const { size } = buffers;
+  return buffers.add(record.buffer).size > size ? record.buffer.byteLength : 0;
 }
 
 /** Sorts `found`, which must be in ascending key order. */
-function sorted(found: Stored[], { rank, isDescending }: RangePlan): Stored[] {
+function sorted(found: Uint8Array[], { rank, isDescending }: RangePlan): Uint8Array[] {
   if (rank === 'key') return isDescending ? found.reverse() : found;
   const sign = isDescending ? -1 : 1;
-  if (rank !== 'value') return found.sort((a, b) => sign * (rank(a) - rank(b)));
-  return found
-    .map((stored) => ({ stored, value: valueOf(stored.bytes) }))
-    .sort((a, b) => sign * compareBytes(a.value, b.value))
-    .map(({ stored }) => stored);
+  const by = <V>(rankOf: (record: Uint8Array) => V, compare: (a: V, b: V) => number): Uint8Array[] =>
+    found
+      .map((record) => ({ record, value: rankOf(record) }))
+      .sort((a, b) => sign * compare(a.value, b.value))
+      .map(({ record }) => record);
+  if (rank === 'value') return by(valueOf, compareBytes);
+  return by(
+    (record) => rank(viewKeyValue(record)),
+    (a, b) => a - b,
+  );
 }
