@@ -52,6 +52,7 @@ for (const [what, { names, refused }] of Object.entries(WAVES)) {
     const server = await underAttack(t, '--bcrypt-cost=8');
     await withUsers(server, ['good', ...VICTIMS]);
     const hostile = await connections(server, 50);
+    const beganMs = performance.now();
     let outcomes = new Outcomes();
     let tookMs = 0;
     await server.bears(
@@ -76,7 +77,9 @@ for (const [what, { names, refused }] of Object.entries(WAVES)) {
     assert.equal(await metric(server, 'etcdkit_password_jobs_refused_total'), outcomes.count(TOO_MANY));
     assert.equal(await metric(server, 'etcdkit_password_jobs'), 0);
     const lines = server.log().match(/invalid authentication was requested/g)!.length;
-    assert.ok(lines <= 150, `${lines} lines in the log`);
+    // The server logs ten failures per second.
+    const seconds = Math.ceil((performance.now() - beganMs) / 1000);
+    assert.ok(lines <= 10 * (seconds + 1), `${lines} lines in the log`);
   });
 }
 
