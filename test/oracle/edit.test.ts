@@ -153,12 +153,16 @@ test('three members of etcd 3.6 agree after the same edit', { skip: skipReason('
   let servers = await startCluster('3.6', members);
   t.after(() => Promise.all(servers.map((server) => server.kill())));
   for (const key of ['gone', 'kept']) await withRetries(() => ask(servers[0]!, ['put', key, 'v']));
-  // A linearizable read returns only after the member has applied the writes.
+  // A linearizable read returns only after the member has applied the writes. A member writes its commit index only with
+  // the next entry, so entries that change no key follow. Otherwise the kill could leave the last put uncommitted.
+  for (const server of servers) await withRetries(() => keysOf(server));
+  for (const server of servers) await withRetries(() => ask(server, ['lease', 'grant', '3600']));
   for (const server of servers) await withRetries(() => keysOf(server));
   await Promise.all(servers.map((server) => server.kill()));
   const reports = [];
   for (const { dataDir } of members)
     reports.push(await edit(dataDir, { deletePrefixes: [Buffer.from('gone')], compact: 'latest' }));
+  assert.equal(new Set(reports.map(({ revision }) => revision)).size, 1, JSON.stringify(reports));
   servers = await startCluster('3.6', members);
   for (const [i, server] of servers.entries()) {
     assert.deepEqual(await withRetries(() => keysOf(server)), ['kept']);
