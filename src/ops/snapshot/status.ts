@@ -2,6 +2,7 @@
  * `snapshot status`: etcdutl's summary of a database, from one walk in key order. Unlike etcdutl it also checks
  * the SHA-256 trailer, and it takes no lock.
  */
+import { plural } from '../../bytes/humanize.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import { crc32c } from '../../bytes/crc32c.ts';
 import { pathArgument } from '../../bytes/shell.ts';
@@ -35,7 +36,7 @@ export interface StatusReport {
   digest: 'good' | 'mismatch' | 'absent';
 }
 
-/** Number of errors shown in full. Further errors are only counted. */
+/** Number of errors that etcdutl's form of the message lists. Further errors are only counted. */
 const SHOWN_ERRORS = 20;
 
 /** Summarises the database at `path`. Throws `CorruptError` if its pages or its archive are damaged. */
@@ -135,9 +136,11 @@ function readRevisions(
 function integrityError(database: Database, errors: Finding[], count: number): CorruptError {
   const lines = errors.map((error) => `${error.where.unit ?? ''}: ${error.message}`);
   if (count > errors.length) lines.push(`and ${count - errors.length} more`);
-  const message = `snapshot file integrity check failed. ${count} errors found.\n${lines.join('\n')}`;
-  return new CorruptError(errors[0]!.code, message, {
-    where: errors[0]!.where,
+  const [first] = errors as [Finding];
+  const more = count > 1 ? `, and ${plural(count - 1, 'more finding')}` : '';
+  return new CorruptError(first.code, `the database is damaged: ${first.message}${more}`, {
+    where: first.where,
+    upstream: `snapshot file integrity check failed. ${count} errors found.\n${lines.join('\n')}`,
     hint: `etcdkit snapshot verify ${pathArgument(database.path)}`,
   });
 }

@@ -106,8 +106,9 @@ describe('rejects', () => {
       assert.rejects(snapshotStatus(path, context), (error: unknown) => {
         assert.ok(error instanceof CorruptError);
         assert.equal(error.code, 'bolt.page.id');
+        assert.match(error.message, /^the database is damaged: page \d has a header with id [^\n]+$/);
         assert.match(
-          error.message,
+          error.upstream!,
           /^snapshot file integrity check failed\. \d+ errors found\.\npage \d: page \d has a header with id/,
         );
         assert.deepEqual([error.where?.file, error.hint], [path, `etcdkit snapshot verify ${path}`]);
@@ -122,9 +123,10 @@ describe('rejects', () => {
     const path = fileOf(t, buildDatabase({ records }));
     await assert.rejects(snapshotStatus(path, context), (error: unknown) => {
       assert.ok(error instanceof CorruptError);
-      assert.match(error.message, /50 errors found/);
-      assert.equal(error.message.split('\n').length, 1 + 20 + 1);
-      assert.match(error.message, /\nand 30 more$/);
+      assert.match(error.message, /, and 49 more findings$/);
+      assert.match(error.upstream!, /50 errors found/);
+      assert.equal(error.upstream!.split('\n').length, 1 + 20 + 1);
+      assert.match(error.upstream!, /\nand 30 more$/);
       return true;
     });
   });
@@ -137,7 +139,7 @@ describe('rejects', () => {
     test(`a record that does not decode: ${code}`, async (t) => {
       await assert.rejects(snapshotStatus(fileOf(t, buildDatabase(spec)), context), {
         code,
-        message: /1 errors found/,
+        upstream: /1 errors found/,
       });
     });
   }
