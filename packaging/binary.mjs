@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { licensesOf } from './bundle.mjs';
-import { GZIP_LEVEL, OPERANDS, releaseName, run, say, TAR, writeSums } from './release.mjs';
+import { readArguments, releaseName, run, say, TAR, writeSums } from './release.mjs';
 import { ARCHITECTURES, CACHE, runtimeOf, RUNTIMES } from './runtime.mjs';
 
 const NODE_MAJOR = 24;
@@ -21,6 +21,7 @@ const POSTJECT = fileURLToPath(import.meta.resolve('postject/dist/cli.js'));
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 const CRC_ADDON = 'node_modules/@node-rs/crc32-linux-x64-gnu/crc32.linux-x64-gnu.node';
 const COMPLETIONS = { bash: 'etcdkit.bash', zsh: '_etcdkit', fish: 'etcdkit.fish' };
+const { operands, gzipLevel } = readArguments();
 
 function writeExecutable(arch, path) {
   const isNative = arch === process.arch;
@@ -59,14 +60,14 @@ function writeArchive(arch) {
     `==== Node.js ${RUNTIMES[NODE_MAJOR].version}\n\n${readFileSync(join(runtimeOf(NODE_MAJOR, arch), 'LICENSE'), 'utf8')}`,
   );
   const archive = `${folder}.tar.gz`;
-  run('tar', [...TAR, '-I', `gzip -n -${GZIP_LEVEL}`, '-cf', archive, '-C', 'release', name]);
+  run('tar', [...TAR, '-I', `gzip -n -${gzipLevel}`, '-cf', archive, '-C', 'release', name]);
   const [size, packed] = [join(folder, 'etcdkit'), archive].map((path) =>
     Math.round(statSync(path).size / 1e6),
   );
   say(`${archive}: ${packed} MB, the binary has ${size} MB`);
 }
 
-const architectures = OPERANDS.length > 0 ? OPERANDS : ARCHITECTURES;
+const architectures = operands.length > 0 ? operands : ARCHITECTURES;
 if (
   process.platform !== 'linux' ||
   ![process.arch, ...architectures].every((arch) => ARCHITECTURES.includes(arch))

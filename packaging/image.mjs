@@ -4,12 +4,13 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { GZIP_LEVEL, releaseName, run, say, sha256, TAR, VERSION, writeSums } from './release.mjs';
+import { readArguments, releaseName, run, say, sha256, TAR, VERSION, writeSums } from './release.mjs';
 
 const WORK = 'release/.cache/image';
 const LAYOUT = join(WORK, 'layout');
 const PLATFORM = { architecture: process.arch === 'x64' ? 'amd64' : process.arch, os: 'linux' };
 const DOCKERFILE = readFileSync('packaging/Dockerfile', 'utf8');
+const { gzipLevel } = readArguments();
 
 const instruction = (name) => new RegExp(`^${name} (.*)$`, 'm').exec(DOCKERFILE)[1];
 
@@ -34,7 +35,7 @@ run('sh', ['packaging/image-root.sh', `release/${name}.tar.gz`, join(WORK, 'root
 run('tar', [...TAR, '-cf', join(WORK, 'layer.tar'), '-C', join(WORK, 'root'), '.']);
 
 const files = readFileSync(join(WORK, 'layer.tar'));
-const layer = addBlob('layer.v1.tar+gzip', gzipSync(files, { level: GZIP_LEVEL }));
+const layer = addBlob('layer.v1.tar+gzip', gzipSync(files, { level: gzipLevel }));
 const config = addBlob(
   'config.v1+json',
   JSON.stringify({

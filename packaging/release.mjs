@@ -4,12 +4,19 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
-export const { version: VERSION } = JSON.parse(readFileSync('package.json', 'utf8'));
+export const { version: VERSION } = JSON.parse(
+  readFileSync(new URL('../package.json', import.meta.url), 'utf8'),
+);
 
-const { values, positionals } = parseArgs({ options: { fast: { type: 'boolean' } }, allowPositionals: true });
-export const OPERANDS = positionals;
-/** `--fast` trades size for time, for builds that are only tested. */
-export const GZIP_LEVEL = values.fast ? 1 : 9;
+/** Returns the operands and the gzip level. `--fast` trades size for time, for builds that are only tested. */
+export function readArguments() {
+  const { values, positionals } = parseArgs({
+    options: { fast: { type: 'boolean' } },
+    allowPositionals: true,
+  });
+  return { operands: positionals, gzipLevel: values.fast ? 1 : 9 };
+}
+
 /** Options that make an archive independent of the user, the time and the order of directory entries. */
 export const TAR = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--mtime=2000-01-01 00:00Z'];
 

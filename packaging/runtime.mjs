@@ -1,4 +1,4 @@
-// Downloads the Node runtimes for the binary and for `npm run test:runtimes`.
+// Downloads the Node runtimes for the binary and for `npm run test:full -- runtimes`.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
