@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import portable from 'crc-32/crc32c.js';
 import { crc32c, joinCrc32c } from '../../src/bytes/crc32c.ts';
+import * as fc from '../support/fast-check.ts';
 
 const text = (value: string): Uint8Array => Buffer.from(value);
 

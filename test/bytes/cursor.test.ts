@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { Cursor, joinU64, safeNumber } from '../../src/bytes/cursor.ts';
 import { Writer } from '../../src/bytes/writer.ts';
+import * as fc from '../support/fast-check.ts';
 
 const over = (...bytes: number[]): Cursor => new Cursor(Uint8Array.from(bytes));
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { fieldsAt, id64, layout, u16, u32, u64 } from '../../src/bytes/layout.ts';
+import * as fc from '../support/fast-check.ts';
 
 const SAMPLE = layout('sample', 22, { a: u16(0), b: u32(2), count: u64(6), id: id64(14) });
 

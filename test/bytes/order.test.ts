@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { compareBytes, compareRuns, latin1, prefixEnd, showBytes } from '../../src/bytes/order.ts';
+import * as fc from '../support/fast-check.ts';
 
 const short = fc.uint8Array({ maxLength: 4, max: 3 });
 

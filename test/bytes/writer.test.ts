@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { Cursor } from '../../src/bytes/cursor.ts';
 import { setU64be, Writer } from '../../src/bytes/writer.ts';
+import * as fc from '../support/fast-check.ts';
 
 type Step =
   | { type: 'number'; method: 'u8' | 'u16' | 'u32'; value: number }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { HistoryCheck } from '../../src/check/history.ts';
 import type { Finding } from '../../src/errors.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
@@ -9,6 +8,7 @@ import { LeaseIdSet } from '../../src/store/schema/lease-ids.ts';
 import { buildDatabase, bump, deletion, openBytes, type Pair, put, text } from '../store/database-builder.ts';
 import { histories, play } from '../store/mvcc/histories.ts';
 import { boltFile } from '../support/bolt-spec.ts';
+import * as fc from '../support/fast-check.ts';
 
 interface Marks {
   scheduled?: number | undefined;

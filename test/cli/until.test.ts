@@ -20,7 +20,7 @@ const runs = await ProgramRuns.start(join(scratch({ after }), 'runs'));
 after(() => runs.stop());
 
 async function run(...argv: string[]): Promise<{ exitCode: number; stdout: string; stderr: string }> {
-  const { exitCode, stdout, stderr } = await runs.run(argv, { limitMs: 60_000 });
+  const { exitCode, stdout, stderr } = await runs.run(argv);
   return { exitCode, stdout: stdout.toString(), stderr };
 }
 

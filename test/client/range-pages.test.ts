@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { fromLatin1, latin1 } from '../../src/bytes/order.ts';
 import { rangePages } from '../../src/client/range-pages.ts';
 import { type RangeResponse, rangeResponse } from '../../src/format/proto/kvpb.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { type RangeRequest, rangeRequest } from '../../src/format/proto/rpcpb.ts';
+import * as fc from '../support/fast-check.ts';
 
 /** Answers `Range` from a list of keys. Its revision advances with each call. The key at index i has revision i % 10. */
 class Store {

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import * as fc from 'fast-check';
 import { Pacer } from '../../src/bytes/pacer.ts';
 import { MemorySource, readAt } from '../../src/bytes/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
@@ -28,6 +27,7 @@ import {
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { contentOfLevel } from '../support/level-content.ts';
 import { scratch } from '../support/scratch.ts';
+import * as fc from '../support/fast-check.ts';
 
 /** The last bucket is not one of etcd's, and exists only after its first put. */
 const BUCKETS = ['auth', 'key', 'lease', 'other'] as const;

@@ -58,7 +58,7 @@ after(() => runs.stop());
 async function run(args: readonly string[], path: string): Promise<{ stdout: string; exitCode: number }> {
   const output = join(folder, 'out.tar');
   const argv = args.map((word) => (word === 'PATH' ? path : word === 'OUT' ? output : word));
-  const { exitCode, stdout, stderr } = await runs.run(argv, { limitMs: 60_000 });
+  const { exitCode, stdout, stderr } = await runs.run(argv);
   rmSync(output, { recursive: true, force: true });
   const text = stdout.toString() + stderr;
   assert.ok(

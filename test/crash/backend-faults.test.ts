@@ -10,12 +10,12 @@ import { ToolError } from '../../src/errors.ts';
 import { BoltBackend } from '../../src/store/backend/bolt.ts';
 import { type Content, contentOfFile } from '../support/database-content.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { type Acknowledged, drive, sameContent } from './backend-run.ts';
 import { Tally } from './tally.ts';
 
-const SEED = seedOfRun();
 const ROUNDS = 20;
 const tally = new Tally('faults of a backend, by the operation that failed', [
   'ended',
@@ -72,7 +72,6 @@ async function judge(
 }
 
 describe('a file operation fails', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => tally.print());
   for (const kind of ['fail once', 'go dead', 'fill up'] as const) {
     for (const isHalf of kind === 'fail once' ? [false, true] : [false]) {

@@ -11,15 +11,15 @@ import { type Finding } from '../../src/errors.ts';
 import { BoltBackend } from '../../src/store/backend/bolt.ts';
 import { type Content, contentOfFile } from '../support/database-content.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
-import { type Random, randomFor, seedOfRun } from '../support/mutate.ts';
+import { type Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly, SEED } from '../support/tier.ts';
 import { type Acknowledged, drive, sameContent } from './backend-run.ts';
 import { describeCall, failureText, type Luck, stateAfterCut } from './power-cut.ts';
 import { randomSectorLuck } from './sector-cut.ts';
 import { Tally } from './tally.ts';
 import { plantTree, type Tree } from './tree.ts';
 
-const SEED = seedOfRun();
 const ROUNDS = 36;
 const RUNS = 4;
 /** Number of images per operation. */
@@ -106,7 +106,6 @@ async function problemsOf(
 }
 
 describe('a backend survives a power failure', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => tally.print());
   for (let number = 0; number < RUNS; number++) {
     test(`run ${number}`, async (t) => {
@@ -136,23 +135,31 @@ function isPageSync({ operation, path }: DiskCall, next: DiskCall | undefined): 
   );
 }
 
-test('detects a backend that writes the meta page before its pages are durable', async (t) => {
-  const run = await record(join(scratch(t), 'run'), randomFor(SEED, 100));
-  const kept = run.calls.filter((call, i) => !isPageSync(call, run.calls[i + 1]));
-  assert.ok(kept.length < run.calls.length - ROUNDS / 2, 'there is such a sync in each commit');
-  const isFirst = (count: number): number =>
-    run.calls.slice(0, count).filter((call, i) => isPageSync(call, run.calls[i + 1])).length;
-  const acknowledged = run.acknowledged.map(({ callCount, content }) => ({
-    callCount: callCount - isFirst(callCount),
-    content,
-  }));
-  const problems = await problemsOf(t, { ...run, calls: kept, acknowledged }, 100, 1);
-  assert.ok(problems.length > 0);
-});
+test(
+  'detects a backend that writes the meta page before its pages are durable',
+  { skip: fullOnly },
+  async (t) => {
+    const run = await record(join(scratch(t), 'run'), randomFor(SEED, 100));
+    const kept = run.calls.filter((call, i) => !isPageSync(call, run.calls[i + 1]));
+    assert.ok(kept.length < run.calls.length - ROUNDS / 2, 'there is such a sync in each commit');
+    const isFirst = (count: number): number =>
+      run.calls.slice(0, count).filter((call, i) => isPageSync(call, run.calls[i + 1])).length;
+    const acknowledged = run.acknowledged.map(({ callCount, content }) => ({
+      callCount: callCount - isFirst(callCount),
+      content,
+    }));
+    const problems = await problemsOf(t, { ...run, calls: kept, acknowledged }, 100, 1);
+    assert.ok(problems.length > 0);
+  },
+);
 
-test('detects a backend that acknowledges a commit before its meta page is durable', async (t) => {
-  const run = await record(join(scratch(t), 'run'), randomFor(SEED, 101));
-  const early = run.acknowledged.map(({ callCount, content }) => ({ callCount: callCount - 1, content }));
-  const problems = await problemsOf(t, { ...run, acknowledged: early }, 101, 3);
-  assert.ok(problems.length > 0);
-});
+test(
+  'detects a backend that acknowledges a commit before its meta page is durable',
+  { skip: fullOnly },
+  async (t) => {
+    const run = await record(join(scratch(t), 'run'), randomFor(SEED, 101));
+    const early = run.acknowledged.map(({ callCount, content }) => ({ callCount: callCount - 1, content }));
+    const problems = await problemsOf(t, { ...run, acknowledged: early }, 101, 3);
+    assert.ok(problems.length > 0);
+  },
+);

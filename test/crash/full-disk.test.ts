@@ -115,7 +115,7 @@ async function withSmallDisk(
     path,
   ]);
   if (mounted.status !== 0) {
-    t.skip(`no small disk can be mounted here: ${String(mounted.stderr ?? mounted.error).trim()}`);
+    t.skip(`needs the right to mount: ${String(mounted.stderr ?? mounted.error).trim()}`);
     return;
   }
   try {

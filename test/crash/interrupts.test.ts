@@ -4,15 +4,15 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { CASES } from './cases.ts';
 import { startProgram } from './child.ts';
 import { World } from './judge.ts';
 import { LARGE_CASES } from './large.ts';
 import { Tally } from './tally.ts';
 
-const SEED = seedOfRun();
 const INTERRUPT_COUNT = 21;
 const INTERRUPTED = 130;
 /** Fraction of the total duration. Before this point the program is still loading. */
@@ -92,7 +92,6 @@ test('Ctrl-C that also reaches flock(1)', async (t) => {
 });
 
 describe('Ctrl-C', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => endings.print());
   for (const [number, of] of LARGE_CASES.entries()) {
     test(of.name, async (t) => {

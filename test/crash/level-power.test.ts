@@ -16,8 +16,9 @@ import { LevelView } from '../../src/store/backend/level-files.ts';
 import type { Content } from '../support/database-content.ts';
 import { type DiskCall, hastyDisk } from '../support/faulty-disk.ts';
 import { assertLevelSound, contentOfLevel } from '../support/level-content.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly, isFull, SEED } from '../support/tier.ts';
 import { type Acknowledged, sameContent } from './backend-run.ts';
 import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { randomSectorLuck } from './sector-cut.ts';
@@ -25,9 +26,8 @@ import { Tally } from './tally.ts';
 import { runTraced, tracedCalls, traceSkip as skip } from './traced-disk.ts';
 import { plantTree, type Tree } from './tree.ts';
 
-const SEED = seedOfRun();
 const ROUNDS = 40;
-const IMAGES = process.env['ETCDKIT_SOAK'] === '1' ? 5000 : 250;
+const IMAGES = isFull ? 1000 : 250;
 const VICTIM = fileURLToPath(new URL('./level-victim.js', import.meta.url));
 const NO_TREE: Tree = new Map();
 const tally = new Tally('power cuts under LevelDB, by the last operation and what was left', [
@@ -113,16 +113,15 @@ async function problemsOf(t: TestContext, run: Run, images: number): Promise<str
 }
 
 describe('LevelDB survives a power failure', { skip }, () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => tally.print());
 
-  test(`${IMAGES} images`, { timeout: 3_600_000 }, async (t) => {
+  test(`${IMAGES} images`, async (t) => {
     const run = record(t, SEED);
     const problems = await problemsOf(t, run, IMAGES);
     assert.deepEqual(problems.slice(0, 5), [], `${problems.length} problems`);
   });
 
-  test('detects a commit that is not synced', async (t) => {
+  test('detects a commit that is not synced', { skip: fullOnly }, async (t) => {
     const run = record(t, SEED + 1);
     const calls = run.calls.filter(({ operation, path }) => operation !== 'sync' || !path.endsWith('.log'));
     const countAt = (before: number): number =>

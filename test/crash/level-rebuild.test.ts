@@ -16,13 +16,13 @@ import { type Content } from '../support/database-content.ts';
 import { type DiskCall, faultyDisk, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
 import { contentOfLevel } from '../support/level-content.ts';
 import { copyFixture } from '../support/member-copy.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { sameContent } from './backend-run.ts';
 import { EXTREMES, type Luck, randomLuck, stateAfterCut } from './power-cut.ts';
 import { plantTree, readTree, type Tree } from './tree.ts';
 
-const SEED = seedOfRun();
 const RANDOM_CUTS = 3;
 const DATABASE = join('data', 'member', 'snap', 'db');
 
@@ -69,7 +69,6 @@ async function judge(root: string, states: readonly Content[]): Promise<number> 
 }
 
 describe('rewriting a LevelDB', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   for (const [name, run] of RUNS) {
     test(`${name}: survives a fault or power failure at any file operation`, async (t) => {
       const folder = scratch(t);

@@ -10,15 +10,15 @@ import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import type { OpenedMember } from '../../src/server/start/member-options.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
-import { type Random, randomFor, seedOfRun } from '../support/mutate.ts';
+import { type Random, randomFor } from '../support/mutate.ts';
 import { beginAll, openAt, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly, SEED } from '../support/tier.ts';
 import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { judgeWalImage } from './sector-cut.ts';
 import { Tally } from './tally.ts';
 import { plantTree, type Tree } from './tree.ts';
 
-const SEED = seedOfRun();
 const ROUNDS = 24;
 /** Runs continue until this many images are checked. One run has about 700. */
 const IMAGES_MIN = 2000;
@@ -151,7 +151,6 @@ async function problemsOf(
 }
 
 test(`a member survives a power failure in at least ${IMAGES_MIN} images`, async (t) => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   t.after(() => tally.print());
   for (let number = 0; tally.total() < IMAGES_MIN; number++) {
     const run = await record(join(scratch(t), 'run'), randomFor(SEED, number));
@@ -160,18 +159,22 @@ test(`a member survives a power failure in at least ${IMAGES_MIN} images`, async
   }
 });
 
-test('detects a member that acknowledges a write before its WAL is durable', async (t) => {
-  const run = await record(join(scratch(t), 'run'), randomFor(SEED, 101));
-  // A segment's descriptor keeps the temporary name under which it was preallocated.
-  const isLogSync = ({ operation, path }: DiskCall): boolean =>
-    operation === 'sync' && /\/wal(\.tmp)?\//.test(path);
-  const kept = run.calls.filter((call) => !isLogSync(call));
-  assert.ok(kept.length < run.calls.length - ROUNDS / 2, 'there is such a sync for each batch');
-  const before = (count: number): number => run.calls.slice(0, count).filter(isLogSync).length;
-  const acknowledged = run.acknowledged.map((one) => ({
-    ...one,
-    callCount: one.callCount - before(one.callCount),
-  }));
-  const problems = await problemsOf(t, { ...run, calls: kept, acknowledged }, 101, 1);
-  assert.ok(problems.length > 0);
-});
+test(
+  'detects a member that acknowledges a write before its WAL is durable',
+  { skip: fullOnly },
+  async (t) => {
+    const run = await record(join(scratch(t), 'run'), randomFor(SEED, 101));
+    // A segment's descriptor keeps the temporary name under which it was preallocated.
+    const isLogSync = ({ operation, path }: DiskCall): boolean =>
+      operation === 'sync' && /\/wal(\.tmp)?\//.test(path);
+    const kept = run.calls.filter((call) => !isLogSync(call));
+    assert.ok(kept.length < run.calls.length - ROUNDS / 2, 'there is such a sync for each batch');
+    const before = (count: number): number => run.calls.slice(0, count).filter(isLogSync).length;
+    const acknowledged = run.acknowledged.map((one) => ({
+      ...one,
+      callCount: one.callCount - before(one.callCount),
+    }));
+    const problems = await problemsOf(t, { ...run, calls: kept, acknowledged }, 101, 1);
+    assert.ok(problems.length > 0);
+  },
+);

@@ -7,14 +7,14 @@ import { closeSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { startVictim } from './child.ts';
 import { kindOf, World } from './judge.ts';
 import { LARGE_CASES } from './large.ts';
 import { Tally } from './tally.ts';
 
-const SEED = seedOfRun();
 const KILL_COUNT = 102;
 const TRIAL_COUNT = 3;
 /** Number of kills after which the operation is rerun to completion. */
@@ -111,7 +111,6 @@ async function kill(world: World, share: number, durations: Durations, isRepeate
 }
 
 describe('a process is killed at a random moment', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => phases.print());
   for (const [number, of] of LARGE_CASES.entries()) {
     test(of.name, async (t) => {

@@ -6,14 +6,14 @@ import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { plainContext } from '../../src/ops/context.ts';
 import { type DiskCall, recordingDisk } from '../support/faulty-disk.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { CASES } from './cases.ts';
 import { World } from './judge.ts';
 import { describeCall, EXTREMES, type Luck, randomLuck, stateAfterCut } from './power-cut.ts';
 import { Tally } from './tally.ts';
 
-const SEED = seedOfRun();
 const RANDOM_CUTS = 4;
 const tally = new Tally('power cuts, by the last operation and what was left', ['old', 'between', 'new']);
 
@@ -66,7 +66,6 @@ async function problemsOf(
 }
 
 describe('a command survives a power failure', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => tally.print());
   for (const [number, of] of CASES.entries()) {
     test(of.name, async (t) => {

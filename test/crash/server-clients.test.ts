@@ -5,6 +5,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Channel } from '../../src/client/channel.ts';
 import { watchRequest, watchResponse } from '../../src/format/proto/watchpb.ts';
 import { RpcError } from '../../src/rpc/status.ts';
@@ -14,7 +15,6 @@ import { flagsAt, put, readAll, serveInChild, type ServedChild } from '../suppor
 const MB = 1 << 20;
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 const cleanups: (() => void)[] = [];
 let served: ServedChild;
@@ -43,7 +43,7 @@ async function bears(
       await put(other, 'other', `${answers++}`, 10_000);
       slowestMs = Math.max(slowestMs, performance.now() - began);
       highest = Math.max(highest, rssBytes());
-      await pause(20);
+      await delay(20);
     }
   })();
   try {
@@ -119,7 +119,7 @@ describe('the server withstands', () => {
         socket.write(says[i % says.length]!);
         sockets.push(socket);
       }
-      await pause(500);
+      await delay(500);
     }, 150 * MB);
     for (const socket of sockets) socket.destroy();
     t.diagnostic(JSON.stringify(found));
@@ -134,15 +134,15 @@ describe('the server withstands', () => {
         session
           .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' })
           .on('error', () => {});
-        if (i % 100 === 0) await pause(1);
+        if (i % 100 === 0) await delay(1);
       }
-      await pause(500);
+      await delay(500);
     }, 150 * MB);
     session.destroy();
     t.diagnostic(JSON.stringify(found));
   });
 
-  test('10,000 short-lived connections', { timeout: 300_000 }, async (t) => {
+  test('10,000 short-lived connections', async (t) => {
     const found = await bears(async () => {
       const come = async (): Promise<void> => {
         for (let i = 0; i < 1250; i++) {
@@ -157,7 +157,7 @@ describe('the server withstands', () => {
     t.diagnostic(JSON.stringify(found));
   });
 
-  test('20,000 cancelled calls', { timeout: 300_000 }, async (t) => {
+  test('20,000 cancelled calls', async (t) => {
     let cancelled = 0;
     const found = await bears(async () => {
       while (cancelled < 20_000) {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Channel } from '../../src/client/channel.ts';
 import type { ClientStream } from '../../src/client/client-stream.ts';
 import {
@@ -22,7 +23,6 @@ import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { scratch } from '../support/scratch.ts';
 import { assertHolds, flagsAt, readAll, serveInChild, type ServedChild, Writer } from '../support/served.ts';
 
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const WATCH = '/etcdserverpb.Watch/Watch';
 const watchAll = watchRequest.encode({
   createRequest: { key: Buffer.from('\0'), rangeEnd: Buffer.from('\0') },
@@ -96,7 +96,7 @@ describe('SIGTERM', () => {
     const channels = await Promise.all(Array.from({ length: 5 }, () => Channel.connect(served.endpoint)));
     const ends = await waitForEverything(channels[0]!);
     const writers = channels.slice(1).map((channel, i) => new Writer(channel, `w${i}`));
-    while (writers.some(({ acknowledged }) => acknowledged.size < 15)) await pause(10);
+    while (writers.some(({ acknowledged }) => acknowledged.size < 15)) await delay(10);
     const began = performance.now();
     served.child.kill('SIGTERM');
     assert.deepEqual(await served.ended, { code: 0, signal: null }, served.log().slice(-2000));
@@ -120,7 +120,7 @@ describe('SIGTERM', () => {
     watch.send(watchAll);
     await watch.receive();
     const writer = new Writer(mine, 'w', { valueBytes: 50_000 });
-    while (writer.acknowledged.size < 200) await pause(10);
+    while (writer.acknowledged.size < 200) await delay(10);
     const began = performance.now();
     served.child.kill('SIGTERM');
     assert.equal((await served.ended).code, 0);
@@ -138,7 +138,7 @@ describe('SIGTERM', () => {
     const { dataDir, served } = await start(t, `--shutdown-timeout=${timeout}`);
     const channel = await Channel.connect(served.endpoint);
     const writer = new Writer(channel, 'w', { valueBytes: 100_000 });
-    while (writer.acknowledged.size < 60) await pause(10);
+    while (writer.acknowledged.size < 60) await delay(10);
     await writer.stop();
     const backup = (await Channel.connect(served.endpoint)).stream('/etcdserverpb.Maintenance/Snapshot');
     backup.send(snapshotRequest.encode({}));
@@ -150,8 +150,8 @@ describe('SIGTERM', () => {
   test('exits immediately on a second signal, without losing data', async (t) => {
     const { dataDir, served, acknowledged } = await startWithBackup(t, '60s');
     served.child.kill('SIGTERM');
-    while (!served.log().includes('received signal')) await pause(10);
-    await pause(500);
+    while (!served.log().includes('received signal')) await delay(10);
+    await delay(500);
     assert.equal(served.child.exitCode, null, 'it waits for the backup');
     const began = performance.now();
     served.child.kill('SIGINT');
@@ -176,7 +176,7 @@ describe('SIGTERM', () => {
     const lock = lockRequest.encode({ name: Buffer.from('lock') });
     await channel.unary('/v3lockpb.Lock/Lock', lock);
     const waiter = endOfUnary(channel.unary('/v3lockpb.Lock/Lock', lock));
-    while ((await readAll(channel)).size < 2) await pause(5);
+    while ((await readAll(channel)).size < 2) await delay(5);
     served.child.kill('SIGTERM');
     assert.equal((await served.ended).code, 0);
     assertUnavailable(await waiter);

@@ -22,17 +22,10 @@ import {
   serveInChild,
   Writer,
 } from '../support/served.ts';
+import { until } from '../support/wait.ts';
 
 const VICTIM = fileURLToPath(new URL('./serve-victim.js', import.meta.url));
 const KB = 1024;
-
-async function until(what: string, isMet: () => boolean, limitMs = 15_000): Promise<void> {
-  const deadline = performance.now() + limitMs;
-  while (!isMet()) {
-    assert.ok(performance.now() < deadline, `${what} within ${limitMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 describe('a full disk while clients write', () => {
   for (const name of [
@@ -46,16 +39,16 @@ describe('a full disk while clients write', () => {
       const { server, endpoint } = await serveAt(dataDir, { disk: ailing.disk, snapshotCount: 30 });
       const [mine, other] = [await Channel.connect(endpoint), await Channel.connect(endpoint)];
       const writer = new Writer(mine, 'w', { valueBytes: 2000 });
-      await until('puts are acknowledged', () => writer.acknowledged.size > 50);
+      await until(() => writer.acknowledged.size > 50);
       ailing.illness = ILLNESSES[name];
-      await until('a client is told', () => writer.errors.length > 3);
+      await until(() => writer.errors.length > 3);
       assert.ok(writer.errors.every(isNoRoom), String(writer.errors.find((error) => !isNoRoom(error))));
       assert.deepEqual(lost(await readAll(other), writer.acknowledged), []);
       const refused = writer.acknowledged.size;
-      await until('more are refused', () => writer.errors.length > 20);
+      await until(() => writer.errors.length > 20);
       assert.ok(writer.acknowledged.size <= refused + 1, 'nothing is taken while there is no room');
       ailing.illness = undefined;
-      await until('puts are acknowledged again', () => writer.acknowledged.size > refused + 50);
+      await until(() => writer.acknowledged.size > refused + 50);
       await writer.stop();
       await server.stop(2000);
       await assertHolds(dataDir, writer.acknowledged);
@@ -68,7 +61,7 @@ describe('a full disk while clients write', () => {
       mkdirSync(disk);
       const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=48m,mode=0700', 'etcdkit-crash', disk]);
       if (mounted.status !== 0) {
-        t.skip(`no small disk can be mounted here: ${String(mounted.stderr ?? mounted.error).trim()}`);
+        t.skip(`needs the right to mount: ${String(mounted.stderr ?? mounted.error).trim()}`);
         return;
       }
       try {
@@ -80,14 +73,14 @@ describe('a full disk while clients write', () => {
           await Channel.connect(served.endpoint),
         ];
         const writer = new Writer(mine, 'w', { valueBytes: 20 * KB, pauseMs: 1 });
-        await until('the disk is full', () => writer.errors.length > 5, 30_000);
+        await until(() => writer.errors.length > 5);
         assert.ok(writer.errors.every(isNoRoom), String(writer.errors.find((error) => !isNoRoom(error))));
         assert.ok(writer.acknowledged.size > 5);
         assert.deepEqual(lost(await readAll(other), writer.acknowledged), []);
         const refused = writer.acknowledged.size;
         rmSync(join(disk, 'ballast'));
-        await until('puts are acknowledged again', () => writer.acknowledged.size > refused + 20);
-        await until('the disk is full again', () => isNoRoom(writer.errors.at(-1)), 30_000);
+        await until(() => writer.acknowledged.size > refused + 20);
+        await until(() => isNoRoom(writer.errors.at(-1)));
         await writer.stop();
         served.child.kill('SIGTERM');
         const { code } = await served.ended;
@@ -114,7 +107,7 @@ describe('the server stops and acknowledges no more writes after', () => {
       const { server, endpoint } = await serveAt(dataDir, { disk: ailing.disk });
       const channel = await Channel.connect(endpoint);
       const writer = new Writer(channel, 'w');
-      await until('puts are acknowledged', () => writer.acknowledged.size > 50);
+      await until(() => writer.acknowledged.size > 50);
       ailing.illness = ILLNESSES[name];
       await assert.rejects(server.done, /EIO|input\/output|trusted|injected/i);
       const then = writer.acknowledged.size;
@@ -134,7 +127,7 @@ describe('the server stops and acknowledges no more writes after', () => {
       const served = await serveInChild(t, [name, ...flagsAt(dataDir)], { program: [VICTIM] });
       const channel = await Channel.connect(served.endpoint);
       const writer = new Writer(channel, 'w');
-      await until('puts are acknowledged', () => writer.acknowledged.size > 50);
+      await until(() => writer.acknowledged.size > 50);
       served.child.kill('SIGUSR2');
       const { code } = await served.ended;
       await writer.stop();

@@ -6,9 +6,10 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Channel } from '../../src/client/channel.ts';
 import { compactionRequest } from '../../src/format/proto/rpcpb.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import {
   assertSound,
@@ -19,19 +20,16 @@ import {
   type ServedChild,
   Writer,
 } from '../support/served.ts';
+import { SEED } from '../support/tier.ts';
 
-const SEED = seedOfRun();
-const IS_SOAK = process.env['ETCDKIT_SOAK'] === '1';
 /** Number of kills under load, by engine. */
-const KILLS = IS_SOAK ? { bolt: 500, level: 500 } : { bolt: 15, level: 12 };
+const KILLS = { bolt: 15, level: 12 };
 const CLIENTS = 4;
 /** Maximum number of puts between two kills. A few more complete while the signal is delivered. */
 const PUTS_MAX = 200;
 const SPECIAL_KILLS = { bolt: 5, level: 3 };
 const FIRST_STARTS = { bolt: 12, level: 6 };
 const STAGES = ['', 'member/snap', 'member/snap/db', 'member/wal'];
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Returns the files that only an incomplete change leaves behind. */
 function leftOvers(dataDir: string): string[] {
@@ -58,7 +56,7 @@ class Load {
   /** Waits until `count` puts have been acknowledged since the load began. */
   async until(count: number): Promise<void> {
     while (this.#writers.reduce((sum, { acknowledged }) => sum + acknowledged.size, 0) < count)
-      await pause(2);
+      await delay(2);
   }
 
   /** Stops the clients after the server has exited. */
@@ -110,35 +108,29 @@ const call = async (endpoint: string, path: string, request: Uint8Array): Promis
   }
 };
 
-process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
-
 for (const engine of ['bolt', 'level'] as const) {
   const kills = KILLS[engine];
   describe(`killed with engine ${engine}`, () => {
-    test(
-      `${kills} times under load, with a raft snapshot every 50 entries`,
-      { timeout: IS_SOAK ? 3_600_000 : 600_000 },
-      async (t) => {
-        const random = randomFor(SEED, 1);
-        const dataDir = join(scratch(t), 'data');
-        const flags = [`--backend=${engine}`, '--snapshot-count=50', '--max-wals=2', '--max-snapshots=2'];
-        const load = new Load();
-        let served = await serveInChild(t, flagsAt(dataDir, ...flags));
-        for (let i = 0; i < kills; i++) {
-          await load.begin(served.endpoint);
-          await load.until(random.below(PUTS_MAX));
-          await pause(random.below(50));
-          await kill(served);
-          await load.end();
-          served = await restart(t, dataDir, load, flags);
-        }
+    test(`${kills} times under load, with a raft snapshot every 50 entries`, async (t) => {
+      const random = randomFor(SEED, 1);
+      const dataDir = join(scratch(t), 'data');
+      const flags = [`--backend=${engine}`, '--snapshot-count=50', '--max-wals=2', '--max-snapshots=2'];
+      const load = new Load();
+      let served = await serveInChild(t, flagsAt(dataDir, ...flags));
+      for (let i = 0; i < kills; i++) {
+        await load.begin(served.endpoint);
+        await load.until(random.below(PUTS_MAX));
+        await delay(random.below(50));
         await kill(served);
-        assert.ok(load.acknowledged.size > kills * 10, `${load.acknowledged.size}`);
-        assert.ok(readdirSync(join(dataDir, 'member/snap')).some((name) => name.endsWith('.snap')));
-        await finish(t, dataDir, load);
-        t.diagnostic(`${load.acknowledged.size} acknowledged puts, ${kills + 1} kills`);
-      },
-    );
+        await load.end();
+        served = await restart(t, dataDir, load, flags);
+      }
+      await kill(served);
+      assert.ok(load.acknowledged.size > kills * 10, `${load.acknowledged.size}`);
+      assert.ok(readdirSync(join(dataDir, 'member/snap')).some((name) => name.endsWith('.snap')));
+      await finish(t, dataDir, load);
+      t.diagnostic(`${load.acknowledged.size} acknowledged puts, ${kills + 1} kills`);
+    });
 
     for (const [name, path, requestAt] of [
       ['during defrag', '/etcdserverpb.Maintenance/Defragment', () => new Uint8Array()],
@@ -148,7 +140,7 @@ for (const engine of ['bolt', 'level'] as const) {
         (revision: number) => compactionRequest.encode({ revision: BigInt(revision) }),
       ],
     ] as const) {
-      test(`${SPECIAL_KILLS[engine]} times ${name}`, { timeout: 600_000 }, async (t) => {
+      test(`${SPECIAL_KILLS[engine]} times ${name}`, async (t) => {
         const random = randomFor(SEED, 2, name.length);
         const dataDir = join(scratch(t), 'data');
         const load = new Load();
@@ -157,7 +149,7 @@ for (const engine of ['bolt', 'level'] as const) {
           await load.begin(served.endpoint);
           await load.until(PUTS_MAX);
           const called = call(served.endpoint, path, requestAt(1 + (i + 1) * 40));
-          await pause(random.below(30));
+          await delay(random.below(30));
           await kill(served);
           await called;
           await load.end();
@@ -168,7 +160,7 @@ for (const engine of ['bolt', 'level'] as const) {
       });
     }
 
-    test(`${FIRST_STARTS[engine]} times during the first start`, { timeout: 600_000 }, async (t) => {
+    test(`${FIRST_STARTS[engine]} times during the first start`, async (t) => {
       const random = randomFor(SEED, 3);
       const root = scratch(t);
       const stages = new Set<string>();
@@ -181,8 +173,8 @@ for (const engine of ['bolt', 'level'] as const) {
         });
         const stage = join(dataDir, STAGES[i % STAGES.length]!);
         for (let wait = 0; !existsSync(stage) && child.exitCode === null && wait < 5000; wait++)
-          await pause(1);
-        await pause(random.below(10));
+          await delay(1);
+        await delay(random.below(10));
         child.kill('SIGKILL');
         await ended;
         stages.add(stageOf(dataDir));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Channel } from '../../src/client/channel.ts';
 import {
   leaseGrantResponse,
@@ -17,7 +18,6 @@ import { assertSound, flagsAt, readAll, serveInChild } from '../support/served.t
 const TTL = 6;
 const AGE_MS = 2000;
 const KEEP_ALIVE_MS = 500;
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function grant(channel: Channel, ttl: number, key: string): Promise<bigint> {
   const request = leaseGrantRequest.encode({ ttl: BigInt(ttl) });
@@ -55,7 +55,7 @@ async function untilGone(channel: Channel, key: string): Promise<void> {
   const began = performance.now();
   while ((await readAll(channel)).has(key)) {
     assert.ok(performance.now() - began < 30_000, `${key} is still there`);
-    await pause(50);
+    await delay(50);
   }
 }
 
@@ -68,7 +68,7 @@ describe('a lease', { concurrency: 2 }, () => {
       const long = await grant(before, 100, 'long');
       await grant(before, TTL, 'short');
       const kept = await grant(before, TTL, 'kept');
-      await pause(AGE_MS);
+      await delay(AGE_MS);
       first.child.kill(signal);
       await first.ended;
       await before.close();
@@ -108,9 +108,9 @@ describe('a lease', { concurrency: 2 }, () => {
     const stop = keepAlive(channel, kept);
     for (let i = 0; i < 2; i++) {
       served.child.kill('SIGSTOP');
-      await pause((TTL + 2) * 1000);
+      await delay((TTL + 2) * 1000);
       served.child.kill('SIGCONT');
-      await pause(700);
+      await delay(700);
       assert.ok((await readAll(channel)).has('kept'));
     }
     await untilGone(channel, 'left');

@@ -11,16 +11,16 @@ import { verify } from '../../src/check/verify.ts';
 import { Channel } from '../../src/client/channel.ts';
 import { compactionRequest } from '../../src/format/proto/rpcpb.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { openAt } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
 import { put, serveAt } from '../support/served.ts';
+import { SEED } from '../support/tier.ts';
 import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { judgeWalImage } from './sector-cut.ts';
 import { Tally } from './tally.ts';
 import { plantTree, type Tree } from './tree.ts';
 
-const SEED = seedOfRun();
 const RUNS = 2;
 const ROUNDS = 60;
 const CLIENTS = 3;
@@ -99,10 +99,9 @@ async function judge(dataDir: string, { told }: Run, callCount: number): Promise
 }
 
 describe('a server survives a power failure', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => tally.print());
   for (let number = 0; number < RUNS; number++) {
-    test(`run ${number}`, { timeout: 300_000 }, async (t) => {
+    test(`run ${number}`, async (t) => {
       const run = await record(join(scratch(t), 'run'), number);
       const stage = scratch(t);
       const problems: string[] = [];

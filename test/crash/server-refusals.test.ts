@@ -11,11 +11,11 @@ import { aimedEdit } from '../fuzz/edits.ts';
 import { startCommand } from './refusal.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { copyFixture, copyMember, editRows, endOf, treeOf } from '../support/member-copy.ts';
-import { damage, flipBit, type Random, randomFor, seedOfRun } from '../support/mutate.ts';
+import { damage, flipBit, type Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { assertSound, flagsAt, serveAt, serveInChild } from '../support/served.ts';
+import { SEED } from '../support/tier.ts';
 
-const SEED = seedOfRun();
 const FLIPS = 40;
 const EXIT = { damage: 3, refused: 4 };
 
@@ -36,8 +36,6 @@ function flip(random: Random, path: string, walDir: string): void {
 }
 
 describe('a damaged directory', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
-
   for (const [what, isMeant] of [
     ['in its database', (name: string) => name === 'snap/db'],
     ['in its log', (name: string) => name.endsWith('.wal')],

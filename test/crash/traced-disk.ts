@@ -15,8 +15,7 @@ const LINE = /^(\d+) +(?:(\w+)\((.*)|<\.\.\. (\w+) resumed>(.*))$/s;
 
 /** For a test's `skip` option. */
 export const traceSkip: string | false =
-  spawnSync('strace', ['-f', '-o', '/dev/null', 'true']).status !== 0 &&
-  'strace is not installed, or may not be used here';
+  spawnSync('strace', ['-f', '-o', '/dev/null', 'true']).status !== 0 && 'needs strace';
 
 /** Runs a Node script to completion and writes its system calls to `trace`. */
 export function runTraced(trace: string, args: readonly string[]): void {

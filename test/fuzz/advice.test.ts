@@ -8,12 +8,13 @@ import { verify } from '../../src/check/verify.ts';
 import { CODES } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 import { type Damaged, damagedByHand, damagedBySeed, originals } from './damaged-members.ts';
 
-const SEED = seedOfRun();
+const DIRECTORY_COUNT = rounds(200);
 const folder = scratch({ after });
 const RESCUED = join(folder, 'rescued.db');
 let runs: ProgramRuns;
@@ -22,8 +23,7 @@ before(async () => {
 });
 after(() => runs.stop());
 
-const run = (...argv: string[]): ReturnType<ProgramRuns['run']> =>
-  runs.run(argv, { directory: folder, limitMs: 60_000 });
+const run = (...argv: string[]): ReturnType<ProgramRuns['run']> => runs.run(argv, { directory: folder });
 
 async function keysOf(path: string): Promise<{ revision: number; kvs: unknown }> {
   const { exitCode, stdout, stderr } = await run('kv', 'get', path, '', '--prefix', '-w', 'json');
@@ -61,10 +61,10 @@ async function check(damaged: Damaged, report: VerifyReport): Promise<string> {
   }
 }
 
-test(`the advice holds for 200 damaged directories (seed ${SEED})`, async (t) => {
+test(`the advice holds for ${DIRECTORY_COUNT} damaged directories (seed ${SEED})`, async (t) => {
   const members = await originals(t);
   const counts = new Map<string, number>();
-  for (let draw = 0, count = 0; count < 200; draw++) {
+  for (let draw = 0, count = 0; count < DIRECTORY_COUNT; draw++) {
     const damaged = damagedBySeed(members, randomFor(SEED, draw), folder);
     const report = await verifySnapshot(damaged.path, {}, plainContext());
     if (report.damageCount > 0) {

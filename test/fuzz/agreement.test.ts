@@ -9,15 +9,20 @@ import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { LenientView } from '../../src/store/mvcc/lenient-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { assertLog } from '../check/directories.ts';
-import { damage, flipBit, type Random, randomFor, type Run, seedOfRun } from '../support/mutate.ts';
+import { damage, flipBit, type Random, randomFor, type Run } from '../support/mutate.ts';
 import { contentOf, SimulatedMember, UNSYNCED_DISK } from '../support/simulated-member.ts';
+import { isFull, rounds, SEED } from '../support/tier.ts';
 import { compact, runWorkload, WORKLOADS } from '../support/workloads.ts';
 
-const SEED = seedOfRun();
 const PAGE_SIZE = 4096;
+/** Numbers of histories, each of which yields many directories. */
+const HEALTHY_COUNT = rounds(30);
+const MIXED_COUNT = rounds(50);
+/** The histories of the bit flips. The gate has one each without compaction, with it, and with a purged WAL. */
+const FLIP_ROUNDS = isFull ? [...Array(12).keys()] : [0, 5, 10];
 
-test(`raises no finding for 300 healthy directories (seed ${SEED})`, async (t) => {
-  for (let round = 0; round < 30; round++) {
+test(`raises no finding for ${10 * HEALTHY_COUNT} healthy directories (seed ${SEED})`, async (t) => {
+  for (let round = 0; round < HEALTHY_COUNT; round++) {
     const random = randomFor(SEED, 0, round);
     const workload = Object.values(WORKLOADS)[round % 3]!;
     const member = await SimulatedMember.start(t);
@@ -45,8 +50,8 @@ function valuesAbove(file: Buffer, floor: number): Array<Run & { revision: numbe
   return values;
 }
 
-test(`finds each of 300 bit flips in values, with its revision (seed ${SEED})`, async (t) => {
-  for (let round = 0; round < 12; round++) {
+test(`finds each of ${25 * FLIP_ROUNDS.length} bit flips in values, with its revision (seed ${SEED})`, async (t) => {
+  for (const round of FLIP_ROUNDS) {
     const random = randomFor(SEED, 1, round);
     const workload = round % 2 === 0 ? WORKLOADS.mixed : WORKLOADS.kubernetes;
     const member = await SimulatedMember.start(t);
@@ -84,9 +89,9 @@ function mix(random: Random, states: readonly Buffer[]): Buffer {
   return mixture;
 }
 
-test(`neither passes nor restores a wrong state in 500 mixtures of two states (seed ${SEED})`, async (t) => {
+test(`neither passes nor restores a wrong state in ${10 * MIXED_COUNT} mixtures of two states (seed ${SEED})`, async (t) => {
   const counts = { good: 0, disagreeing: 0, malformed: 0 };
-  for (let round = 0; round < 50; round++) {
+  for (let round = 0; round < MIXED_COUNT; round++) {
     const random = randomFor(SEED, 2, round);
     const workload = Object.values(WORKLOADS)[round % 3]!;
     const member = await SimulatedMember.start(t);

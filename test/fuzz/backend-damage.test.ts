@@ -12,11 +12,11 @@ import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { Tally } from '../crash/tally.ts';
 import { type Content, contentOfFile, copyOf } from '../support/database-content.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
-import { Random, randomFor, seedOfRun } from '../support/mutate.ts';
+import { Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 
-const SEED = seedOfRun();
-const CASES = 1500;
+const CASES = rounds(1500);
 const encode = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const decode = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 const tally = new Tally('damaged databases of a backend', ['refused', 'written to']);
@@ -82,7 +82,6 @@ async function writeTo(path: string): Promise<'refused' | 'written to'> {
 }
 
 describe('a damaged database', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => tally.print());
   test('is rejected, or accepts changes and keeps every readable row', async (t) => {
     const directory = scratch(t);

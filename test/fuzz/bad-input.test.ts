@@ -212,7 +212,7 @@ const INPUTS: readonly BadInput[] = [
     },
     verdict: 'UNREADABLE',
     code: 'io.permission',
-    skip: IS_ROOT && 'root may read everything',
+    skip: IS_ROOT && 'needs a user other than root',
   },
 ];
 
@@ -230,7 +230,7 @@ describe('bad input', () => {
     index,
     { name, make, verdict, code, thrown = code, thrownBy = {}, skip = false },
   ] of INPUTS.entries()) {
-    test(name, { skip, timeout: 10_000 }, async () => {
+    test(name, { skip }, async () => {
       const path = join(directory, `input-${index}`);
       const output = join(directory, `output-${index}`);
       make(path);

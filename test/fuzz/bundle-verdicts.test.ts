@@ -22,19 +22,18 @@ import {
   flipBit,
   type Random,
   randomFor,
-  seedOfRun,
   swapUnits,
   zeroUnit,
 } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 import { unpackSparsely } from '../check/directories.ts';
 import { SOUND_INPUTS } from '../check/sound-inputs.ts';
 import { directoryBases } from './directories.ts';
 import { Histogram } from './histogram.ts';
 
-const SEED = seedOfRun();
-const ROUNDS = 1000;
-const DIRECTORY_ROUNDS = 150;
+const ROUNDS = rounds(1000);
+const DIRECTORY_ROUNDS = rounds(150);
 const SECTOR_SIZE = 512;
 const LAYERS: ReadonlyArray<readonly Layer[] | undefined> = [undefined, ['file', 'pages', 'log']];
 const isGood = ({ verdict }: VerifyReport): boolean => verdict === 'GOOD' || verdict === 'GOOD with notes';
@@ -144,7 +143,6 @@ const EDITS: Readonly<Record<string, (random: Random, bundle: Bundle) => Damaged
 };
 
 test(`detects all harmful damage in ${ROUNDS} bundles`, async (t) => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   const folder = scratch(t);
   const bundles = await makeBundles(folder);
   const kinds = Object.keys(EDITS);

@@ -8,8 +8,9 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { damage, describeEdit, type Edit, flipBit, randomFor, seedOfRun } from '../support/mutate.ts';
+import { damage, describeEdit, type Edit, flipBit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly, rounds, SEED } from '../support/tier.ts';
 import { type Base, databaseBases, PAGES_ONLY, sealed } from './bases.ts';
 import { editOf, metaEdit } from './edits.ts';
 import { Histogram } from './histogram.ts';
@@ -17,19 +18,17 @@ import { judge, list, settle } from './judge.ts';
 import { type Outcome, probe } from './probe.ts';
 import { Watchdog } from './watchdog.ts';
 
-const SEED = seedOfRun();
-const HANG_MS = 30_000;
 const RSS_MAX_BYTES = 700 << 20;
 /** Number of bases for the trailer test. The first bases are fixture-sized. */
 const TRAILER_BASES = 4;
 const TRAILER_SIZE = 32;
-const META_ROUNDS = 12;
+const META_ROUNDS = rounds(12);
 const WAYS = ['as it is', 're-sealed', 'raw'] as const;
 type Way = (typeof WAYS)[number];
 
 const bases = databaseBases(SEED);
 const histogram = new Histogram();
-const watchdog = new Watchdog(HANG_MS);
+const watchdog = new Watchdog();
 let mutationCount = 0;
 
 /** Returns the damaged file, or undefined if it would be unchanged. A backup has no bytes past the high-water mark. */
@@ -102,18 +101,17 @@ async function tryEdit(
 
 describe('seeded damage to databases', () => {
   const directory = scratch({ after });
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   after(() => watchdog.stop());
 
   for (const [index, base] of bases.entries()) {
-    test(`${base.name}: ${base.rounds} mutations, three ways`, async () => {
+    test(`${base.name}: ${rounds(base.rounds)} mutations, three ways`, async () => {
       const paths = { input: join(directory, `${index}.db`), output: join(directory, `${index}.out`) };
       writeFileSync(paths.input, base.bytes);
       const healthy = await verify(paths.input, base.isPlain ? { layers: PAGES_ONLY } : {});
       assert.equal(healthy.damageCount, 0, `the base is not sound: ${list(healthy.findings)}`);
 
       const failures: string[] = [];
-      for (let i = 0; i < base.rounds && failures.length < 5; i++) {
+      for (let i = 0; i < rounds(base.rounds) && failures.length < 5; i++) {
         const edit = editOf(randomFor(SEED, index, i), base);
         mutationCount++;
         const name = `ETCDKIT_SEED=${SEED} ${base.name} #${i} ${describeEdit(edit)}`;
@@ -179,7 +177,7 @@ describe('seeded damage to databases', () => {
     }
   });
 
-  test('keeps memory bounded, and prints the counts', () => {
+  test('keeps memory bounded, and prints the counts', { skip: fullOnly }, () => {
     const { maxRSS } = process.resourceUsage();
     process.stdout.write(
       `${mutationCount} mutations, three ways each; re-sealed and raw:\n${histogram.lines().join('\n')}\n`,

@@ -10,21 +10,19 @@ import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { diffStates } from '../../src/ops/inspect/diff/diff.ts';
 import { readHistory } from '../../src/ops/inspect/kv/history.ts';
-import { damage, describeEdit, randomFor, seedOfRun } from '../support/mutate.ts';
+import { damage, describeEdit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 import { databaseBases } from './bases.ts';
 import { editOf } from './edits.ts';
 import { Watchdog } from './watchdog.ts';
 
-const SEED = seedOfRun();
-const ROUNDS = 60;
-const HANG_MS = 30_000;
+const ROUNDS = rounds(60);
 
 describe('compares damaged databases', () => {
   const directory = scratch({ after });
-  const watchdog = new Watchdog(HANG_MS);
+  const watchdog = new Watchdog();
   after(() => watchdog.stop());
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
 
   const [sound, path] = ['sound.db', 'damaged.db'].map((name) => join(directory, name)) as [string, string];
   const all = { range: {}, revision: 0, from: 0, to: Infinity, walDir: undefined };

@@ -7,18 +7,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type InspectCase, INSPECT_CASES, type Target } from '../support/inspect-commands.ts';
-import {
-  cut,
-  damage,
-  describeEdit,
-  type Edit,
-  flipBit,
-  type Random,
-  randomFor,
-  seedOfRun,
-} from '../support/mutate.ts';
+import { cut, damage, describeEdit, type Edit, flipBit, type Random, randomFor } from '../support/mutate.ts';
 import { ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
+import { isFull, rounds, SEED } from '../support/tier.ts';
 import { databaseBases, sealed } from './bases.ts';
 import { directoryBases } from './directories.ts';
 import { editOf } from './edits.ts';
@@ -28,9 +20,9 @@ const CASES: readonly InspectCase[] = [
   ...INSPECT_CASES,
   { on: 'state', args: ['report', 'PATH', '-o', 'OUT'] },
 ];
-const SEED = seedOfRun();
 /** Rounds per command. */
-const ROUNDS = 40;
+const ROUNDS = rounds(40);
+/** Time limit for one command. Only `test:full` checks it. */
 const LIMIT_MS = 10_000;
 /** Success, failure or difference, usage, damage, refused, unsupported. */
 const EXIT_CODES = [0, 1, 2, 3, 4, 5];
@@ -109,7 +101,6 @@ describe('inspection commands on damaged input', () => {
   });
   after(() => runs.stop());
   let damageCount = 0;
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
 
   for (const [index, item] of CASES.entries()) {
     test(item.args.map((word) => word || "''").join(' '), async () => {
@@ -120,11 +111,12 @@ describe('inspection commands on damaged input', () => {
         const out = join(folder, 'out');
         const argv = item.args.map((word) => (word === 'PATH' ? victim.path : word === 'OUT' ? out : word));
         writeFileSync(victim.file, victim.after);
-        const { exitCode, stdout, stderr } = await runs.run(argv, { limitMs: LIMIT_MS });
+        const { exitCode, stdout, stderr, tookMs } = await runs.run(argv);
         codes.set(exitCode, (codes.get(exitCode) ?? 0) + 1);
         const said = `${stderr}${item.args[0] === 'db' || item.args[0] === 'kv' ? '' : stdout.toString('latin1')}`;
         const problems = [
           EXIT_CODES.includes(exitCode) ? '' : `exit code ${exitCode}`,
+          isFull && tookMs > LIMIT_MS ? `took ${tookMs} ms` : '',
           INTERNAL.test(said) ? `a defect: ${INTERNAL.exec(said)![0]}` : '',
           Buffer.compare(readFileSync(victim.file), victim.after) === 0 ? '' : 'the input was changed',
         ].filter((problem) => problem !== '');

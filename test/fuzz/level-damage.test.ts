@@ -18,16 +18,15 @@ import {
   flipBit,
   type Random,
   randomFor,
-  seedOfRun,
   swapUnits,
   zeroUnit,
 } from '../support/mutate.ts';
 import { openAt, putKeys, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 
-const SEED = seedOfRun();
-const STARTS = 80;
-const RUNNING = 24;
+const STARTS = rounds(80);
+const RUNNING = rounds(24);
 const KEYS = 600;
 const DATABASE = 'member/snap/db';
 const disk = hastyDisk();
@@ -79,7 +78,6 @@ async function assertSame(
 }
 
 describe('a damaged LevelDB directory', () => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   const root = scratch({ after });
   const whole = join(root, 'whole');
   const keys = new Map<string, string>();
@@ -104,7 +102,7 @@ describe('a damaged LevelDB directory', () => {
     await member.release();
   });
 
-  test(`${STARTS} starts`, { timeout: 300_000 }, async (t) => {
+  test(`${STARTS} starts`, async (t) => {
     const counts = { refused: 0, right: 0 };
     const problems: string[] = [];
     for (let i = 0; i < STARTS; i++) {
@@ -133,7 +131,7 @@ describe('a damaged LevelDB directory', () => {
 
   for (const isMerged of [false, true]) {
     const when = isMerged ? 'after which it merges its tables' : 'which it reads';
-    test(`${RUNNING} mutations under a running server, ${when}`, { timeout: 300_000 }, async (t) => {
+    test(`${RUNNING} mutations under a running server, ${when}`, async (t) => {
       const counts = { told: 0, right: 0 };
       const problems: string[] = [];
       for (let i = 0; i < RUNNING; i++) {

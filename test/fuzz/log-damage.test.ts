@@ -17,11 +17,11 @@ import {
   flipBit,
   type Random,
   randomFor,
-  seedOfRun,
   swapUnits,
   zeroUnit,
 } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 import { mapDatabase } from './database-map.ts';
 import { type DirectoryBase, directoryBases, type SegmentFile } from './directories.ts';
 import { aimedEdit } from './edits.ts';
@@ -32,13 +32,11 @@ import { aimedLogEdit } from './log-edits.ts';
 import { probe } from './probe.ts';
 import { Watchdog } from './watchdog.ts';
 
-const SEED = seedOfRun();
-const ROUNDS = 90;
-const HANG_MS = 30_000;
+const ROUNDS = rounds(90);
 const SECTOR_SIZE = 512;
 
 const histogram = new Histogram();
-const watchdog = new Watchdog(HANG_MS);
+const watchdog = new Watchdog();
 let mutationCount = 0;
 
 /** Runs with a damaged file in place of the undamaged one, which starts with `original`. */
@@ -207,7 +205,7 @@ describe('seeded damage to data directories', () => {
   const directory = scratch({ after });
   const bases = directoryBases(directory);
   after(() => watchdog.stop());
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
+  after(() => process.stdout.write(`${mutationCount} mutations:\n${histogram.lines().join('\n')}\n`));
 
   for (const [index, base] of bases.entries()) {
     test(`${base.name}: ${ROUNDS} mutations`, async () => {
@@ -229,8 +227,4 @@ describe('seeded damage to data directories', () => {
       assert.deepEqual(failures, []);
     });
   }
-
-  test('prints the counts', () => {
-    process.stdout.write(`${mutationCount} mutations of directories:\n${histogram.lines().join('\n')}\n`);
-  });
 });

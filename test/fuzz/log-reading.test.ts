@@ -30,15 +30,14 @@ import {
   flipBit,
   type Random,
   randomFor,
-  seedOfRun,
   swapUnits,
   zeroUnit,
 } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 import { endOf } from './probe.ts';
 
-const SEED = seedOfRun();
-const ROUNDS = 300;
+const ROUNDS = rounds(300);
 const CONTEXT = plainContext();
 const SNAP = 'datadir/snap-3.6-0000000000000002-0000000000000015.snap';
 /** Covers all WAL records and some of the zeros after them. */
@@ -97,7 +96,6 @@ const isDamage = ({ severity }: Finding): boolean => severity !== 'note';
 
 describe('WAL and snapshot commands on seeded damage', () => {
   const directory = scratch({ after });
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
 
   test(`${ROUNDS} WALs`, async () => {
     const original = readFileSync(join(memberOf('3.6'), 'wal', SEGMENT_0)).subarray(0, LOG_SIZE);

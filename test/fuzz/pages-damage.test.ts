@@ -25,14 +25,14 @@ import { pageItem } from '../../src/ops/inspect/db/page-item.ts';
 import { bucketStats } from '../../src/ops/inspect/db/stats.ts';
 import { inspectBuckets } from '../../src/ops/inspect/db/inspect.ts';
 import { pageEntry, pageText } from '../../src/cli/print/page-text.ts';
-import { damage, describeEdit, randomFor, seedOfRun } from '../support/mutate.ts';
+import { damage, describeEdit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { isFull, rounds, SEED } from '../support/tier.ts';
 import { databaseBases } from './bases.ts';
 import { editOf } from './edits.ts';
 
-const SEED = seedOfRun();
-const ROUNDS = 600;
-/** A run takes tens of milliseconds, but the machine may be busy. */
+const ROUNDS = rounds(600);
+/** A run takes tens of milliseconds, but the machine may be busy. Only `test:full` checks it. */
 const LIMIT_MS = 5000;
 
 type Run = (path: string, report: FindingSink, context: Context) => Promise<unknown>;
@@ -74,7 +74,6 @@ const RUNS: Readonly<Record<string, Run>> = {
 };
 
 test(`${ROUNDS} damaged databases`, async (t) => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   const path = join(scratch(t), 'damaged.db');
   const bases = databaseBases(SEED);
   const names = Object.keys(RUNS);
@@ -98,7 +97,7 @@ test(`${ROUNDS} damaged databases`, async (t) => {
         findingCount++;
       }
       if (findingCount > 0) damagedCount++;
-      if (performance.now() - began > LIMIT_MS) problem += ' too slow';
+      if (isFull && performance.now() - began > LIMIT_MS) problem += ' too slow';
       if (!readFileSync(path).equals(bytes)) problem += ' the input was changed';
       if (problem)
         failures.push(`ETCDKIT_SEED=${SEED} ${name} of ${base.name}, ${describeEdit(edit)}: ${problem}`);

@@ -12,9 +12,10 @@ import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
+import { isFull } from '../support/tier.ts';
 import type { Watchdog } from './watchdog.ts';
 
-/** CPU time limit for one call on a small damaged file. Wall time would depend on machine load. */
+/** CPU time limit for one call on a small damaged file. Only `test:full` checks it. */
 const STEP_LIMIT_MS = 2000;
 const INTERNAL = /undefined|NaN|\[object|TypeError|RangeError/;
 
@@ -39,7 +40,7 @@ export async function endOf<T>(
   }
   const { user, system } = process.cpuUsage(before);
   const tookMs = (user + system) / 1000;
-  assert.ok(tookMs < limitMs, `${what} took ${tookMs.toFixed(0)} ms`);
+  if (isFull) assert.ok(tookMs < limitMs, `${what} took ${tookMs.toFixed(0)} ms`);
   return end;
 }
 

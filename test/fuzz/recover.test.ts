@@ -21,7 +21,6 @@ import {
   flipBit,
   type Random,
   randomFor,
-  seedOfRun,
   zeroUnit,
 } from '../support/mutate.ts';
 import {
@@ -34,14 +33,14 @@ import {
 } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, UNSYNCED_DISK } from '../support/simulated-member.ts';
+import { SEED } from '../support/tier.ts';
 import { compact, runWorkload, WORKLOADS } from '../support/workloads.ts';
 import { type DatabaseMap, mapDatabase } from './database-map.ts';
 import { editOf, metaEdit } from './edits.ts';
 import { aimedLogEdit } from './log-edits.ts';
 import { mapSegment } from './log-map.ts';
 
-const SEED = seedOfRun();
-const DAMAGE_COUNT = Number(process.env['ETCDKIT_DAMAGES'] ?? 300);
+const DAMAGE_COUNT = 300;
 const PAGE_SIZE = 4096;
 const ROUNDS = 12;
 

@@ -6,11 +6,11 @@ import { test } from 'node:test';
 import { plainContext } from '../../src/ops/context.ts';
 import { writeHtmlReport } from '../../src/ops/report/report.ts';
 import { buildDatabase, put } from '../store/database-builder.ts';
-import { damage, describeEdit, flipBit, randomFor, seedOfRun } from '../support/mutate.ts';
+import { damage, describeEdit, flipBit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { rounds, SEED } from '../support/tier.ts';
 
-const SEED = seedOfRun();
-const ROUNDS = 400;
+const ROUNDS = rounds(400);
 const PAGE_SIZE = 4096;
 /** Size of the part of a page that holds its header and its first elements. */
 const HEAD_SIZE = 200;
@@ -18,7 +18,6 @@ const HEAD_SIZE = 200;
 const patternOf = (word: string): RegExp => new RegExp(`${word}|${Buffer.from(word).toString('hex')}`);
 
 test('damage brings no value and no hidden key into a report', async (t) => {
-  process.stdout.write(`ETCDKIT_SEED=${SEED}\n`);
   const folder = scratch(t);
   const [path, output] = [join(folder, 'db'), join(folder, 'report.html')];
   let damagedCount = 0;

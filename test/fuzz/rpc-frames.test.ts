@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { callFrame, encodeFrame, encodeHeaders, FLAG, FRAME, PREFACE, RawClient } from '../rpc/raw-client.ts';
 import { serverUnderTest, text, until, words } from '../rpc/server-under-test.ts';
-import { type Random, randomFor, seedOfRun } from '../support/mutate.ts';
+import { type Random, randomFor } from '../support/mutate.ts';
+import { SEED } from '../support/tier.ts';
 
-const SEED = seedOfRun();
 const CONNECTIONS = 400;
 const FRAMES_MAX = 30;
 const PATHS = [

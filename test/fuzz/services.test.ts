@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { after, describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { RpcError } from '../../src/rpc/status.ts';
 import { FakeCall } from '../server/fake-call.ts';
 import { KINDS, MemoryServices } from '../server/memory-services.ts';
 import { arbitraryMessage } from '../support/arbitrary-message.ts';
-import { type Random, randomFor, seedOfRun } from '../support/mutate.ts';
+import { type Random, randomFor } from '../support/mutate.ts';
+import { SEED } from '../support/tier.ts';
+import * as fc from '../support/fast-check.ts';
 
-const SEED = seedOfRun();
 const REQUESTS = 150;
 /** Bounds calls that would block forever. */
 const TURNS_MAX = 20;

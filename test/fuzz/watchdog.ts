@@ -3,6 +3,7 @@
  * current step and kills the process.
  */
 import { Worker } from 'node:worker_threads';
+import { HANG_MS } from '../support/tier.ts';
 
 const WORKER = `
 const { workerData } = require('node:worker_threads');
@@ -27,11 +28,11 @@ export class Watchdog {
   readonly #text: Uint8Array;
   readonly #worker: Worker;
 
-  constructor(limitMs: number) {
+  constructor() {
     const shared = new SharedArrayBuffer(8 + TEXT_SIZE);
     this.#state = new Int32Array(shared, 0, 2);
     this.#text = new Uint8Array(shared, 8);
-    this.#worker = new Worker(WORKER, { eval: true, workerData: { shared, limitMs } });
+    this.#worker = new Worker(WORKER, { eval: true, workerData: { shared, limitMs: HANG_MS } });
     this.#worker.unref();
   }
 

@@ -1,7 +1,8 @@
 /** Incomplete and oversized request bodies for the gateway. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Attacked, MB, pause, underAttack, until, type Victim } from './under-attack.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Attacked, MB, underAttack, until, type Victim } from './under-attack.ts';
 
 const BODY_BYTES = 8 * MB - 1;
 const PIECE = Buffer.alloc(256 * 1024, 'A');
@@ -37,7 +38,7 @@ async function putThrough(server: Attacked): Promise<void> {
 
 const CONNECTIONS = 100;
 
-test(`withstands ${CONNECTIONS} incomplete bodies of 8 MiB`, { timeout: 120_000 }, async (t) => {
+test(`withstands ${CONNECTIONS} incomplete bodies of 8 MiB`, async (t) => {
   const server = await underAttack(t, '--max-queued-bytes=67108864');
   let most = 0;
   await server.bears(
@@ -61,7 +62,7 @@ test(`withstands ${CONNECTIONS} incomplete bodies of 8 MiB`, { timeout: 120_000 
         async () => {
           await note();
           await putThrough(server);
-          await pause(100);
+          await delay(100);
           return (await server.refused('unfinished_requests')) >= 3;
         },
         'those that have held it for long have to go',

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
 import { test, type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { Channel } from '../../src/client/channel.ts';
 import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
@@ -9,7 +10,7 @@ import { watchRequest } from '../../src/format/proto/watchpb.ts';
 import { STATUS } from '../../src/rpc/status.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, PREFACE } from '../rpc/raw-client.ts';
 import { put } from '../support/served.ts';
-import { type Attacked, MB, pause, underAttack, until, type Victim } from './under-attack.ts';
+import { type Attacked, MB, underAttack, until, type Victim } from './under-attack.ts';
 
 const PUT = '/etcdserverpb.KV/Put';
 const RANGE = '/etcdserverpb.KV/Range';
@@ -71,7 +72,7 @@ test('fails slow or missing requests with DEADLINE_EXCEEDED', async (t) => {
     const silent = call(PUT);
     await until(async () => {
       for (const each of calls) if (each.status === undefined) each.write(Buffer.from([0]));
-      await pause(100);
+      await delay(100);
       return [...calls, silent].every(({ status }) => status !== undefined);
     }, 'all are ended');
     for (const { status } of [...calls, silent]) assert.equal(status, String(STATUS.deadlineExceeded));
@@ -87,7 +88,7 @@ test('keeps a watch open if its requests are late', async (t) => {
   for (let i = 0; i < 3; i++) {
     watch.send(watchRequest.encode({ createRequest: { key: Buffer.from('a') } }));
     assert.ok(await watch.receive());
-    await pause(1500);
+    await delay(1500);
   }
   assert.equal(await server.refused('request_timeout'), 0);
 });
@@ -102,7 +103,7 @@ test('closes a connection with many large incomplete requests', async (t) => {
         Buffer.concat([callFrame(stream, PUT), dataFrame(stream, framed(piece.subarray(5), 0, MB))]),
       );
       for (let i = 0; i < 50 && !hostile.isClosed; i++)
-        if (!hostile.socket.write(dataFrame(stream, piece))) await pause(1);
+        if (!hostile.socket.write(dataFrame(stream, piece))) await delay(1);
     }
     await until(() => hostile.isClosed, 'it is closed');
   });
@@ -127,7 +128,7 @@ test('rejects messages that are too large, before or after decompression', async
 const STREAMS = 100_000;
 const STREAMS_MAX = 10_000;
 
-test(`limits ${STREAMS} concurrent calls`, { timeout: 120_000 }, async (t) => {
+test(`limits ${STREAMS} concurrent calls`, async (t) => {
   const server = await underAttack(t, `--max-total-streams=${STREAMS_MAX}`);
   let streams = 0;
   // Each connection may have a few streams beyond the global limit.
@@ -140,7 +141,7 @@ test(`limits ${STREAMS} concurrent calls`, { timeout: 120_000 }, async (t) => {
         const hostile = greet(server);
         for (let first = 1; first < 2 * perConnection; first += 200) {
           const calls = Array.from({ length: 100 }, (_, j) => callFrame(first + 2 * j, WATCH));
-          if (!hostile.socket.write(Buffer.concat(calls))) await pause(1);
+          if (!hostile.socket.write(Buffer.concat(calls))) await delay(1);
         }
       }
       // Rejected calls are briefly open.
@@ -168,7 +169,7 @@ async function withLargeValue(server: Attacked): Promise<Channel> {
 
 const RANGE_LARGE = framed(rangeRequest.encode({ key: Buffer.from('large') }));
 
-test('withstands unread responses of 1 MB', { timeout: 120_000 }, async (t) => {
+test('withstands unread responses of 1 MB', async (t) => {
   const server = await underAttack(t, '--max-queued-bytes=67108864');
   const channel = await withLargeValue(server);
   await server.bears(
@@ -181,7 +182,7 @@ test('withstands unread responses of 1 MB', { timeout: 120_000 }, async (t) => {
           dataFrame(stream, RANGE_LARGE, FLAG.endStream),
         ]);
         for (const { socket } of deaf) socket.write(call);
-        await pause(1);
+        await delay(1);
       }
       await until(
         async () => (await server.metrics()).get('etcdkit_postponed_requests')! > 1500,
@@ -201,7 +202,7 @@ test('withstands unread responses of 1 MB', { timeout: 120_000 }, async (t) => {
   await channel.close();
 });
 
-test('withstands unread gateway responses of 1 MB', { timeout: 120_000 }, async (t) => {
+test('withstands unread gateway responses of 1 MB', async (t) => {
   const server = await underAttack(t, '--max-queued-bytes=67108864');
   const channel = await withLargeValue(server);
   const body = JSON.stringify({ key: Buffer.from('large').toString('base64') });
@@ -245,7 +246,7 @@ test('delivers all responses to a client that reads late', async (t) => {
   await channel.close();
 });
 
-test('withstands a hundred unread watches of large values', { timeout: 120_000 }, async (t) => {
+test('withstands a hundred unread watches of large values', async (t) => {
   const server = await underAttack(t);
   const create = framed(watchRequest.encode({ createRequest: { key: Buffer.from('large') } }));
   const channel = await withLargeValue(server);
@@ -256,7 +257,7 @@ test('withstands a hundred unread watches of large values', { timeout: 120_000 }
         const deaf = greet(server, NO_WINDOW);
         deaf.socket.write(Buffer.concat([callFrame(1, WATCH), dataFrame(1, create)]));
       }
-      await pause(500);
+      await delay(500);
       for (let i = 0; i < 300; i++) await put(channel, 'large', String(i).padEnd(MB, '.'));
       await until(
         async () => (await server.metrics()).get('etcdkit_stalled_streams') === 100,

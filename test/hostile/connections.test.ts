@@ -1,9 +1,10 @@
 /** Too many connections, and connections that are idle, slow or endless, over HTTP/2 and HTTP/1.1. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Channel } from '../../src/client/channel.ts';
 import { callFrame, encodeFrame, FRAME, PREFACE } from '../rpc/raw-client.ts';
-import { MB, pause, underAttack, until, type Victim } from './under-attack.ts';
+import { MB, underAttack, until, type Victim } from './under-attack.ts';
 
 /** Short timeouts that expire within a test. */
 const QUICK = ['--handshake-timeout=1s', '--request-read-timeout=2s'];
@@ -59,7 +60,7 @@ test('closes a connection whose call headers arrive a byte at a time', async (t)
 async function drip(dialled: readonly Victim[], piece: string, everyMs: number): Promise<void> {
   await until(async () => {
     for (const { socket, isClosed } of dialled) if (!isClosed) socket.write(piece);
-    await pause(everyMs);
+    await delay(everyMs);
     return dialled.every(({ isClosed }) => isClosed);
   }, 'all are closed');
 }
@@ -86,7 +87,7 @@ test('rejects endless HTTP/1.1 headers and bodies', async (t) => {
     const headers = server.dial(`GET /health HTTP/1.1\r\nHost: a\r\n`);
     for (let i = 0; i < 100 && !headers.isClosed; i++) {
       headers.socket.write(`X-${i}: ${'x'.repeat(8192)}\r\n`);
-      await pause(1);
+      await delay(1);
     }
     await until(() => headers.isClosed, 'the headers are cut off');
     assert.match(headers.heard, /^HTTP\/1\.1 431 /);
@@ -98,7 +99,7 @@ test('rejects endless HTTP/1.1 headers and bodies', async (t) => {
     );
     for (let i = 0; i < 20; i++) {
       for (const { socket, isClosed } of bodies) if (!isClosed) socket.write(chunk);
-      await pause(1);
+      await delay(1);
     }
     await until(() => bodies.every(({ isClosed }) => isClosed), 'the bodies are cut off');
   });

@@ -1,8 +1,9 @@
 /** Floods of cheap HTTP/2 frames: headers, continuations, resets, pings, settings and window updates. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { callFrame, encodeFrame, FLAG, FRAME, PREFACE, resetFrame } from '../rpc/raw-client.ts';
-import { type Attacked, pause, underAttack, until, type Victim } from './under-attack.ts';
+import { type Attacked, underAttack, until, type Victim } from './under-attack.ts';
 
 const WATCH = '/etcdserverpb.Watch/Watch';
 const SETTINGS = encodeFrame(FRAME.settings, 0, 0);
@@ -45,7 +46,7 @@ const greet = (server: Attacked, ...more: Buffer[]): Victim =>
 /** Writes frames for as long as the connection is open. */
 async function flood(victim: Victim, frames: (index: number) => Buffer, count: number): Promise<void> {
   for (let i = 0; i < count && !victim.isClosed; i++) {
-    if (!victim.socket.write(frames(i))) await pause(1);
+    if (!victim.socket.write(frames(i))) await delay(1);
   }
 }
 
@@ -59,7 +60,7 @@ test('rejects headers that expand to gigabytes or have a huge path', async (t) =
   const server = await underAttack(t);
   await server.bears(t, async () => {
     const bomber = greet(server);
-    await pause(100);
+    await delay(100);
     // Puts 4 KB in the table and refers to it 16,000 times, at one byte per reference.
     const references = Buffer.alloc(16_000, 0x80 | 62);
     const filled = header('x', 'x'.repeat(4000), 0x40);
@@ -68,7 +69,7 @@ test('rejects headers that expand to gigabytes or have a huge path', async (t) =
     await until(async () => (await server.refused('headers')) === 200, 'they are counted');
     // This is so long that nghttp2 drops the connection without reporting it.
     const long = greet(server);
-    await pause(100);
+    await delay(100);
     await flood(long, (i) => blockFrames(2 * i + 1, callHeaders(`/${'x'.repeat(100_000)}`)), 200);
     await until(() => long.isClosed, 'it is closed');
   });
@@ -81,7 +82,7 @@ test('closes a connection that keeps sending such headers', async (t) => {
   const server = await underAttack(t);
   await server.bears(t, async () => {
     const long = greet(server);
-    await pause(100);
+    await delay(100);
     const block = Buffer.concat([callHeaders(`/${'x'.repeat(40_000)}`), header('more', 'x'.repeat(40_000))]);
     await flood(long, (i) => blockFrames(2 * i + 1, block), 3000);
     await until(() => long.isClosed, 'it is closed');
@@ -129,7 +130,7 @@ for (const [what, frame, reasons] of [
     const server = await underAttack(t);
     await server.bears(t, async () => {
       const victims = Array.from({ length: 10 }, () => greet(server, callFrame(1, WATCH)));
-      await pause(100);
+      await delay(100);
       for (const { socket } of victims) socket.pause();
       const many = Buffer.concat(Array.from({ length: 1000 }, () => frame));
       await Promise.all(victims.map((victim) => flood(victim, () => many, 200)));

@@ -1,6 +1,7 @@
 /** Wrong, abandoned, oversized and excessive logins must not delay other clients for long or block valid logins. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Channel } from '../../src/client/channel.ts';
 import * as requests from '../../src/format/proto/auth-requests.ts';
 import { put } from '../support/served.ts';
@@ -18,7 +19,7 @@ import {
   TOO_MANY,
   withUsers,
 } from './accounts.ts';
-import { MB, pause, underAttack, until } from './under-attack.ts';
+import { MB, underAttack, until } from './under-attack.ts';
 
 const STORM = 2000;
 /** Exceeds the queue limit, so that any free slot is taken immediately. */
@@ -48,7 +49,7 @@ const WAVES: Record<string, Wave> = {
 
 for (const [what, { names, refused }] of Object.entries(WAVES)) {
   const begins = refused[1] > 0 ? 'etcdkit_password_jobs_refused_total' : 'etcdkit_logins_failed_total';
-  test(`withstands a storm of wrong logins for ${what}`, { timeout: 60_000 }, async (t) => {
+  test(`withstands a storm of wrong logins for ${what}`, async (t) => {
     const server = await underAttack(t, '--bcrypt-cost=8');
     await withUsers(server, ['good', ...VICTIMS]);
     const hostile = await connections(server, 50);
@@ -83,7 +84,7 @@ for (const [what, { names, refused }] of Object.entries(WAVES)) {
   });
 }
 
-test('drops logins that are cancelled immediately', { timeout: 60_000 }, async (t) => {
+test('drops logins that are cancelled immediately', async (t) => {
   const server = await underAttack(t, '--bcrypt-cost=8');
   await withUsers(server, ['good', ...VICTIMS]);
   const hostile = await connections(server, 20);
@@ -114,12 +115,12 @@ async function giveUpAll(hostile: readonly Channel[]): Promise<void> {
     giveUps.push(giveUp);
     return logIn(channel, VICTIMS[i % VICTIMS.length]!, giveUp);
   });
-  await pause(20);
+  await delay(20);
   for (const giveUp of giveUps) giveUp.abort();
   await calls;
 }
 
-test('rejects names and passwords of 1 MiB, and passwords over 72 bytes', { timeout: 60_000 }, async (t) => {
+test('rejects names and passwords of 1 MiB, and passwords over 72 bytes', async (t) => {
   const server = await underAttack(t, '--bcrypt-cost=8');
   const root = await withUsers(server);
   await addUser(root, 'longest', 'x'.repeat(72));
@@ -150,40 +151,36 @@ test('rejects names and passwords of 1 MiB, and passwords over 72 bytes', { time
 /** At this cost, one hash takes about as long as a thousand requests without bcrypt. */
 const DEAR = '--bcrypt-cost=12';
 
-test(
-  'runs no bcrypt for unauthenticated or unauthorized attempts to add a user',
-  { timeout: 60_000 },
-  async (t) => {
-    const server = await underAttack(t, DEAR);
-    await withUsers(server, ['poor']);
-    const token = await logIn(await server.connect(), 'poor');
-    const hostile = await connections(server, 10);
-    const add = (channel: Channel, name: string, metadata: Record<string, string> = {}): Promise<unknown> =>
-      channel.unary(
-        '/etcdserverpb.Auth/UserAdd',
-        requests.authUserAddRequest.encode({ name, password: PASSWORD }),
-        { metadata },
-      );
-    await server.bears(
-      t,
-      async () => {
-        const [anonymous, poor, forged] = await Promise.all([
-          storm(hostile, STORM, (channel, i) => add(channel, `a${i}`)),
-          storm(hostile, STORM, (channel, i) => add(channel, `b${i}`, { token })),
-          storm(hostile, STORM, (channel, i) => add(channel, `c${i}`, { token: `x.${i}` })),
-        ]);
-        assert.deepEqual([...anonymous.counts], [['etcdserver: user name is empty', STORM]]);
-        assert.deepEqual([...poor.counts], [['etcdserver: permission denied', STORM]]);
-        assert.deepEqual([...forged.counts], [[INVALID_TOKEN, STORM]]);
-        assert.equal(await metric(server, 'etcdkit_password_jobs'), 0);
-      },
-      BOUNDS,
+test('runs no bcrypt for unauthenticated or unauthorized attempts to add a user', async (t) => {
+  const server = await underAttack(t, DEAR);
+  await withUsers(server, ['poor']);
+  const token = await logIn(await server.connect(), 'poor');
+  const hostile = await connections(server, 10);
+  const add = (channel: Channel, name: string, metadata: Record<string, string> = {}): Promise<unknown> =>
+    channel.unary(
+      '/etcdserverpb.Auth/UserAdd',
+      requests.authUserAddRequest.encode({ name, password: PASSWORD }),
+      { metadata },
     );
-    assert.equal(await metric(server, 'etcdkit_password_jobs_refused_total'), 0);
-    assert.equal(await metric(server, 'etcdkit_tokens_refused_total{reason="unknown"}'), STORM);
-    const denied =
-      'grpc_server_handled_total{grpc_code="PermissionDenied",grpc_method="UserAdd",grpc_service="etcdserverpb.Auth",grpc_type="unary"}';
-    assert.equal(await metric(server, denied), STORM);
-    await put(await server.connect({ metadata: { token: await logIn(hostile[0]!, 'root') } }), 'a', 'b');
-  },
-);
+  await server.bears(
+    t,
+    async () => {
+      const [anonymous, poor, forged] = await Promise.all([
+        storm(hostile, STORM, (channel, i) => add(channel, `a${i}`)),
+        storm(hostile, STORM, (channel, i) => add(channel, `b${i}`, { token })),
+        storm(hostile, STORM, (channel, i) => add(channel, `c${i}`, { token: `x.${i}` })),
+      ]);
+      assert.deepEqual([...anonymous.counts], [['etcdserver: user name is empty', STORM]]);
+      assert.deepEqual([...poor.counts], [['etcdserver: permission denied', STORM]]);
+      assert.deepEqual([...forged.counts], [[INVALID_TOKEN, STORM]]);
+      assert.equal(await metric(server, 'etcdkit_password_jobs'), 0);
+    },
+    BOUNDS,
+  );
+  assert.equal(await metric(server, 'etcdkit_password_jobs_refused_total'), 0);
+  assert.equal(await metric(server, 'etcdkit_tokens_refused_total{reason="unknown"}'), STORM);
+  const denied =
+    'grpc_server_handled_total{grpc_code="PermissionDenied",grpc_method="UserAdd",grpc_service="etcdserverpb.Auth",grpc_type="unary"}';
+  assert.equal(await metric(server, denied), STORM);
+  await put(await server.connect({ metadata: { token: await logIn(hostile[0]!, 'root') } }), 'a', 'b');
+});

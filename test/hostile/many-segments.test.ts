@@ -22,7 +22,7 @@ test('wal ls lists 200,000 segments', async (t) => {
   }
   const runs = await ProgramRuns.start(join(scratch(t), 'runs'));
   t.after(() => runs.stop());
-  const { exitCode, stdout, stderr } = await runs.run(['wal', 'ls', walDir], { limitMs: 300_000 });
+  const { exitCode, stdout, stderr } = await runs.run(['wal', 'ls', walDir]);
   assert.deepEqual([exitCode, stderr], [0, '']);
   assert.match(stdout.toString('utf8', 0, 300), /last raft snapshot at 199999/);
   assert.equal(stdout.toString().split('.wal ').length - 1, SEGMENT_COUNT);

@@ -5,12 +5,13 @@ import { writeFileSync } from 'node:fs';
 import { type AddressInfo, connect as connectSocket, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { Authority, type Identity, writePair } from '../support/authority.ts';
 import { encodeFrame, FRAME, PREFACE } from '../rpc/raw-client.ts';
 import { scratch } from '../support/scratch.ts';
 import { metric } from './accounts.ts';
-import { type Attacked, MB, pause, underAttackByTls, until, type Victim } from './under-attack.ts';
+import { type Attacked, MB, underAttackByTls, until, type Victim } from './under-attack.ts';
 
 const CONNECTIONS = 300;
 const BOUNDS = { growthMb: 150, waitMs: 15_000 };
@@ -57,36 +58,32 @@ async function clientHello(): Promise<Buffer> {
 
 const areClosed = (dialled: readonly Victim[]): boolean => dialled.every(({ isClosed }) => isClosed);
 
-test(
-  'closes handshakes that stall after ClientHello or arrive a byte at a time',
-  { timeout: 60_000 },
-  async (t) => {
-    const server = await secured(t, '--handshake-timeout=3s');
-    const hello = await clientHello();
-    await server.bears(
-      t,
-      async () => {
-        const half = Array.from({ length: CONNECTIONS }, () => server.dial(hello));
-        const slow = Array.from({ length: CONNECTIONS }, () => server.dial(hello.subarray(0, 1)));
-        let at = 1;
-        await until(async () => {
-          for (const { socket, isClosed } of slow) if (!isClosed) socket.write(hello.subarray(at, at + 1));
-          at++;
-          await pause(1000);
-          return areClosed(half) && areClosed(slow);
-        }, 'all are closed');
-        const channel = await server.connect();
-        await channel.close();
-      },
-      BOUNDS,
-    );
-    assert.equal(await turnedAway(server, 'timeout'), 2 * CONNECTIONS);
-    assert.equal(await server.refused('handshake'), 0);
-    assert.equal(await metric(server, 'etcdkit_connections{protocol="unknown"}'), 0);
-  },
-);
+test('closes handshakes that stall after ClientHello or arrive a byte at a time', async (t) => {
+  const server = await secured(t, '--handshake-timeout=3s');
+  const hello = await clientHello();
+  await server.bears(
+    t,
+    async () => {
+      const half = Array.from({ length: CONNECTIONS }, () => server.dial(hello));
+      const slow = Array.from({ length: CONNECTIONS }, () => server.dial(hello.subarray(0, 1)));
+      let at = 1;
+      await until(async () => {
+        for (const { socket, isClosed } of slow) if (!isClosed) socket.write(hello.subarray(at, at + 1));
+        at++;
+        await delay(1000);
+        return areClosed(half) && areClosed(slow);
+      }, 'all are closed');
+      const channel = await server.connect();
+      await channel.close();
+    },
+    BOUNDS,
+  );
+  assert.equal(await turnedAway(server, 'timeout'), 2 * CONNECTIONS);
+  assert.equal(await server.refused('handshake'), 0);
+  assert.equal(await metric(server, 'etcdkit_connections{protocol="unknown"}'), 0);
+});
 
-test('rejects invalid and aborted handshakes', { timeout: 60_000 }, async (t) => {
+test('rejects invalid and aborted handshakes', async (t) => {
   const server = await secured(t);
   const hello = await clientHello();
   const broken = Buffer.from(hello);
@@ -128,35 +125,31 @@ async function isTurnedAway(
 
 const LOOPS = 50;
 
-test(
-  'repeatedly rejects untrusted, revoked, misnamed and missing certificates',
-  { timeout: 60_000 },
-  async (t) => {
-    const server = await secured(t);
-    const hostile: Record<string, (Identity | undefined)[]> = {
-      certificate: [await stranger.issue({ names: ['client.example'] }), undefined],
-      revoked: [revoked],
-      hostname: [await authority.issue({ commonName: 'client.example', names: ['other.example'] })],
-    };
-    await server.bears(
-      t,
-      async () => {
-        for (const [reason, identities] of Object.entries(hostile)) {
-          for (const identity of identities) {
-            for (let i = 0; i < LOOPS; i += 5) {
-              const version = i % 2 === 0 ? 'TLSv1.2' : 'TLSv1.3';
-              await Promise.all(Array.from({ length: 5 }, () => isTurnedAway(server, identity, version)));
-            }
+test('repeatedly rejects untrusted, revoked, misnamed and missing certificates', async (t) => {
+  const server = await secured(t);
+  const hostile: Record<string, (Identity | undefined)[]> = {
+    certificate: [await stranger.issue({ names: ['client.example'] }), undefined],
+    revoked: [revoked],
+    hostname: [await authority.issue({ commonName: 'client.example', names: ['other.example'] })],
+  };
+  await server.bears(
+    t,
+    async () => {
+      for (const [reason, identities] of Object.entries(hostile)) {
+        for (const identity of identities) {
+          for (let i = 0; i < LOOPS; i += 5) {
+            const version = i % 2 === 0 ? 'TLSv1.2' : 'TLSv1.3';
+            await Promise.all(Array.from({ length: 5 }, () => isTurnedAway(server, identity, version)));
           }
-          assert.equal(await turnedAway(server, reason), LOOPS * identities.length, reason);
         }
-      },
-      BOUNDS,
-    );
-    const lines = server.log().match(/rejected connection on client endpoint/g)!.length;
-    assert.ok(lines <= 30, `${lines} lines in the log`);
-  },
-);
+        assert.equal(await turnedAway(server, reason), LOOPS * identities.length, reason);
+      }
+    },
+    BOUNDS,
+  );
+  const lines = server.log().match(/rejected connection on client endpoint/g)!.length;
+  assert.ok(lines <= 30, `${lines} lines in the log`);
+});
 
 interface Handshaken {
   raw: Socket;
@@ -189,7 +182,7 @@ async function connectionsOf(server: Attacked): Promise<number> {
   return kinds.reduce((sum, kind) => sum + found.get(`etcdkit_connections{protocol="${kind}"}`)!, 0);
 }
 
-test('closes a connection that sends garbage after the handshake', { timeout: 60_000 }, async (t) => {
+test('closes a connection that sends garbage after the handshake', async (t) => {
   const server = await secured(t);
   let expected = 0;
   await server.bears(
@@ -204,7 +197,7 @@ test('closes a connection that sends garbage after the handshake', { timeout: 60
         // One of these belongs to the well-behaved client.
         const letIn = (): Promise<number> => metric(server, 'etcdkit_tls_handshakes_total');
         await until(async () => (await letIn()) === expected + 1, 'all are let in');
-        await pause(100);
+        await delay(100);
         for (const { raw } of dialled) raw.write(Buffer.alloc(100_000, 0xff));
         await until(
           async () => (await turnedAway(server, 'record')) === expected,
@@ -218,7 +211,7 @@ test('closes a connection that sends garbage after the handshake', { timeout: 60
   );
 });
 
-test('rejects renegotiation', { timeout: 60_000 }, async (t) => {
+test('rejects renegotiation', async (t) => {
   const server = await secured(t);
   const asked: (Error | null)[] = [];
   await server.bears(

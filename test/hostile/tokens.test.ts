@@ -29,7 +29,7 @@ const refusals = (server: Attacked, reason: string): Promise<number> =>
 /** Token prefix. It is combined with a thousand indexes, including those of all real logins. */
 const LETTERS = 'abcdefghijklmnop';
 
-test('withstands a flood of forged simple tokens', { timeout: 60_000 }, async (t) => {
+test('withstands a flood of forged simple tokens', async (t) => {
   const server = await underAttack(t, '--bcrypt-cost=4');
   await withUsers(server, ['good']);
   const hostile = await connections(server, 10);
@@ -82,7 +82,7 @@ const UNREFUSED = 120;
 const FLOODS: Readonly<Record<Dear, number>> = { RS256: FLOOD, ES512: 2000 };
 
 for (const algorithm of ['RS256', 'ES512'] as const) {
-  test(`withstands a flood of JWTs with wrong signatures: ${algorithm}`, { timeout: 60_000 }, async (t) => {
+  test(`withstands a flood of JWTs with wrong signatures: ${algorithm}`, async (t) => {
     const server = await underAttackWithJwt(t, algorithm);
     await withUsers(server, ['good']);
     const hostile = await connections(server, 10);
@@ -111,7 +111,7 @@ for (const algorithm of ['RS256', 'ES512'] as const) {
   });
 }
 
-test('accepts a newly issued token during a flood', { timeout: 60_000 }, async (t) => {
+test('accepts a newly issued token during a flood', async (t) => {
   const server = await underAttackWithJwt(t, 'ES512');
   await withUsers(server, ['good']);
   const hostile = await connections(server, 10);
@@ -151,32 +151,28 @@ function hostileTokens(): Record<string, (index: number) => string> {
   };
 }
 
-test(
-  'rejects JWTs that have a wrong or missing algorithm, are expired, or are too long',
-  { timeout: 60_000 },
-  async (t) => {
-    const server = await underAttackWithJwt(t, 'RS256');
-    await withUsers(server, ['good']);
-    const hostile = await connections(server, 10);
-    await server.bears(
-      t,
-      async () => {
-        for (const [what, tokenOf] of Object.entries(hostileTokens())) {
-          const reason = what.split(' ')[0]!;
-          const before = await refusals(server, reason);
-          const outcomes = await storm(hostile, EACH, (channel, i) => read(channel, tokenOf(i)));
-          assert.equal(outcomes.count(INVALID_TOKEN) + outcomes.count(TOO_MANY), EACH, what);
-          assert.equal((await refusals(server, reason)) - before, outcomes.count(INVALID_TOKEN), what);
-        }
-        assert.ok((await getsIn(server, 'good')) < LOGIN_MS_MAX);
-      },
-      BOUNDS,
-    );
-    assert.equal(await refusals(server, 'signature'), 0);
-  },
-);
+test('rejects JWTs that have a wrong or missing algorithm, are expired, or are too long', async (t) => {
+  const server = await underAttackWithJwt(t, 'RS256');
+  await withUsers(server, ['good']);
+  const hostile = await connections(server, 10);
+  await server.bears(
+    t,
+    async () => {
+      for (const [what, tokenOf] of Object.entries(hostileTokens())) {
+        const reason = what.split(' ')[0]!;
+        const before = await refusals(server, reason);
+        const outcomes = await storm(hostile, EACH, (channel, i) => read(channel, tokenOf(i)));
+        assert.equal(outcomes.count(INVALID_TOKEN) + outcomes.count(TOO_MANY), EACH, what);
+        assert.equal((await refusals(server, reason)) - before, outcomes.count(INVALID_TOKEN), what);
+      }
+      assert.ok((await getsIn(server, 'good')) < LOGIN_MS_MAX);
+    },
+    BOUNDS,
+  );
+  assert.equal(await refusals(server, 'signature'), 0);
+});
 
-test('rejects tokens of 1 MiB as oversized headers', { timeout: 60_000 }, async (t) => {
+test('rejects tokens of 1 MiB as oversized headers', async (t) => {
   const server = await underAttackWithJwt(t, 'RS256');
   await withUsers(server);
   const token = forged('RS256', 1).padEnd(MB, 'A');

@@ -5,13 +5,12 @@ import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Channel, type ChannelOptions, type ChannelTls } from '../../src/client/channel.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt, put, serveInChild } from '../support/served.ts';
 
 export const MB = 1 << 20;
-
-export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Waits until a condition holds. */
 export async function until(
@@ -22,7 +21,7 @@ export async function until(
   const deadline = performance.now() + limitMs;
   while (!(await condition())) {
     assert.ok(performance.now() < deadline, `${what} within ${limitMs} ms`);
-    await pause(20);
+    await delay(20);
   }
 }
 
@@ -182,7 +181,7 @@ async function bears(
       await put(other, 'other', String(borne.answers++), 30_000);
       borne.slowestMs = Math.max(borne.slowestMs, Math.round(performance.now() - began));
       highest = Math.max(highest, memoryMb(pid));
-      await pause(20);
+      await delay(20);
     }
   })();
   try {

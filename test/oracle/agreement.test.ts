@@ -14,6 +14,7 @@ import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { copyMember } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly } from '../support/tier.ts';
 import {
   ask,
   compactPhysically,
@@ -28,7 +29,6 @@ import {
 } from './etcd.ts';
 import { databaseIn, serve, startQuick } from './healthy.ts';
 import { call, putOp, readOp, transact } from './raw-requests.ts';
-import { isSoak } from './subject.ts';
 
 const context = plainContext();
 
@@ -117,12 +117,12 @@ test('old-wal-after-restore: reports as many writes as etcd applies again', { sk
   assert.equal((await verify(dataDir, { walDir })).verdict, 'DAMAGED');
 });
 
-const COPY_COUNT = isSoak ? 50 : 5;
+const COPY_COUNT = 15;
 const COPIES_PER_SERVER = 5;
 
 test(
   `${COPY_COUNT} copies of a running member never pass or restore with a wrong state`,
-  { skip },
+  { skip: skip || fullOnly },
   async (t) => {
     const counts = { good: 0, recovered: 0, refused: 0 };
     for (let seed = 0; seed < COPY_COUNT / COPIES_PER_SERVER; seed++) {

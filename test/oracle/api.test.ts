@@ -35,7 +35,7 @@ const AREAS: Record<string, number> = {
 };
 
 async function answers(area: string, server: EtcdServer): Promise<string[]> {
-  const running = runTool('3.6', 'apicheck', [area, `--endpoint=${server.endpoint}`], { timeoutMs: 90_000 });
+  const running = runTool('3.6', 'apicheck', [area, `--endpoint=${server.endpoint}`]);
   return (await succeeded(running)).stdout.trimEnd().split('\n');
 }
 
@@ -88,7 +88,7 @@ const FLAGS: readonly { area: string; args: readonly string[] }[] = [
 
 for (const { area, args } of FLAGS) {
   const name = `answers are etcd's: ${[area, ...args].join(' ')}`;
-  test(name, { skip, timeout: 120_000 }, async (t) => {
+  test(name, { skip }, async (t) => {
     const servers = await startBoth(t, scratch(t), { args });
     const [real, subject] = await Promise.all([answers(area, servers.real), answers(area, servers.subject)]);
     assert.ok(real.length >= AREAS[area]!, `only ${real.length} answers`);

@@ -17,7 +17,7 @@ const LINES_MIN = 400;
 const VERIFIED_ONLY: readonly Algorithm[] = ['RS256', 'PS384', 'ES256', 'EdDSA'];
 
 for (const algorithm of ALGORITHMS) {
-  test(`accepts and rejects the same tokens as etcd: ${algorithm}`, { skip, timeout: 90_000 }, async (t) => {
+  test(`accepts and rejects the same tokens as etcd: ${algorithm}`, { skip }, async (t) => {
     const folder = scratch(t);
     const keys = makeKeys(algorithm, folder);
     const files = [
@@ -41,7 +41,7 @@ for (const algorithm of ALGORITHMS) {
 }
 
 for (const algorithm of VERIFIED_ONLY) {
-  test(`verifies tokens without a private key: ${algorithm}`, { skip, timeout: 90_000 }, async (t) => {
+  test(`verifies tokens without a private key: ${algorithm}`, { skip }, async (t) => {
     const folder = scratch(t);
     const keys = makeKeys(algorithm, folder);
     const flag = `--auth-token=jwt,pub-key=${keys.publicFile},sign-method=${algorithm}`;
@@ -110,7 +110,7 @@ const SETTINGS: readonly string[] = [
 /** Settings that only our server rejects, because every token would be expired when issued. */
 const REFUSED_BY_OURS: readonly string[] = ['jwt,sign-method=HS256,priv-key={secret},ttl=-5m'];
 
-test('accepts and rejects the same --auth-token values as etcd', { skip, timeout: 300_000 }, async (t) => {
+test('accepts and rejects the same --auth-token values as etcd', { skip }, async (t) => {
   const folder = scratch(t);
   for (const algorithm of ['RS256', 'PS512', 'ES256', 'ES384', 'EdDSA'] as const)
     makeKeys(algorithm, folder, algorithm);

@@ -1,19 +1,19 @@
 // Compares access control with real etcd 3.6: every request by every user, and the effect of user and role changes on
 // open streams and tokens. Also checks that the comparison detects mutants of our permission checks.
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly, isFull } from '../support/tier.ts';
 import { assertSameLines, authLines, CHEAP_LOGINS, firstDifference, isDenial } from './auth-lines.ts';
 import { AUTH_MUTANTS } from './auth-mutants.ts';
 import { runTool, startEtcd, succeeded } from './etcd.ts';
 import { compiledText, mutantProgram, mutated } from './mutants.ts';
 import { startServer } from './server.ts';
-import { endAfter, isOurs, isSoak, startBoth, subjectSkip as skip } from './subject.ts';
+import { endAfter, ownServerSkip, startBoth, subjectSkip as skip } from './subject.ts';
 
 /** Well below the actual number of cells. Fewer means that the run was incomplete. */
 const CELLS_MIN = 4000;
@@ -54,11 +54,11 @@ test('every part of the program has a test', { skip }, async () => {
 });
 
 for (const [kind, flagsIn] of Object.entries(KINDS)) {
-  test(`allows the same requests as etcd: ${kind} tokens`, { skip, timeout: 600_000 }, async (t) => {
+  test(`allows the same requests as etcd: ${kind} tokens`, { skip }, async (t) => {
     const folder = scratch(t);
     const args = [CHEAP_LOGINS, ...flagsIn(folder)];
     const { real, subject } = await startBoth(t, folder, { args });
-    const rows = { args: kind === 'simple' || isSoak ? [] : SOME };
+    const rows = { args: kind === 'simple' || isFull ? [] : SOME };
     const [theirs, ours] = await Promise.all([
       authLines('cells', real, rows),
       authLines('cells', subject, rows),
@@ -73,7 +73,7 @@ for (const [kind, flagsIn] of Object.entries(KINDS)) {
     assertSameLines(theirs, ours);
   });
 
-  test(`changes take effect as in etcd: ${kind} tokens`, { skip, timeout: 600_000 }, async (t) => {
+  test(`changes take effect as in etcd: ${kind} tokens`, { skip }, async (t) => {
     const folder = scratch(t);
     const args = [CHEAP_LOGINS, ...flagsIn(folder)];
     const { real, subject } = await startBoth(t, folder, { args });
@@ -82,18 +82,14 @@ for (const [kind, flagsIn] of Object.entries(KINDS)) {
     assertSameLines(theirs, ours);
   });
 
-  test(
-    `leases expire while authentication is enabled: ${kind} tokens`,
-    { skip, timeout: 60_000 },
-    async (t) => {
-      const folder = scratch(t);
-      const args = [CHEAP_LOGINS, ...flagsIn(folder)];
-      const { real, subject } = await startBoth(t, folder, { args });
-      const [theirs, ours] = await Promise.all([authLines('leases', real), authLines('leases', subject)]);
-      assert.equal(theirs.at(-1), 'root | leases left | 0');
-      assertSameLines(theirs, ours);
-    },
-  );
+  test(`leases expire while authentication is enabled: ${kind} tokens`, { skip }, async (t) => {
+    const folder = scratch(t);
+    const args = [CHEAP_LOGINS, ...flagsIn(folder)];
+    const { real, subject } = await startBoth(t, folder, { args });
+    const [theirs, ours] = await Promise.all([authLines('leases', real), authLines('leases', subject)]);
+    assert.equal(theirs.at(-1), 'root | leases left | 0');
+    assertSameLines(theirs, ours);
+  });
 }
 
 test('each mutant changes exactly one place in the compiled code', () => {
@@ -113,32 +109,23 @@ async function recordedLines(
   return lines;
 }
 
-/** Each mutant takes seconds, so outside the soak each run tests a different subset. */
-const MUTANT_GROUPS = isSoak ? 1 : 3;
-
-test(
-  'detects each mutant of our access control',
-  { skip: skip || (!isOurs && 'the mutants are of our server'), timeout: 600_000 },
-  async (t) => {
-    const folder = scratch(t);
-    const recorded = new Map<string, string[]>();
-    const unnoticed: string[] = [];
-    const group = randomInt(MUTANT_GROUPS);
-    for (const [number, mutant] of AUTH_MUTANTS.entries()) {
-      if (number % MUTANT_GROUPS !== group) continue;
-      const { name, part = 'cells', tokens = 'jwt' } = mutant;
-      const args = [CHEAP_LOGINS, ...KINDS[tokens]!(folder)];
-      const run = `${part} ${tokens}`;
-      const theirs = recorded.get(run) ?? (await recordedLines(t, join(folder, run), { part, args }));
-      recorded.set(run, theirs);
-      const home = join(folder, `mutant-${number}`);
-      const server = await startServer(mutantProgram(home, mutant), { dataDir: join(home, 'data'), args });
-      endAfter(t, () => server);
-      const found = await firstDifference(theirs, server, { part, args: part === 'cells' ? SOME : [] });
-      await server.kill();
-      t.diagnostic(`${name}: ${JSON.stringify(found)}`);
-      if (found === undefined) unnoticed.push(name);
-    }
-    assert.deepEqual(unnoticed, []);
-  },
-);
+test('detects each mutant of our access control', { skip: skip || fullOnly || ownServerSkip }, async (t) => {
+  const folder = scratch(t);
+  const recorded = new Map<string, string[]>();
+  const unnoticed: string[] = [];
+  for (const [number, mutant] of AUTH_MUTANTS.entries()) {
+    const { name, part = 'cells', tokens = 'jwt' } = mutant;
+    const args = [CHEAP_LOGINS, ...KINDS[tokens]!(folder)];
+    const run = `${part} ${tokens}`;
+    const theirs = recorded.get(run) ?? (await recordedLines(t, join(folder, run), { part, args }));
+    recorded.set(run, theirs);
+    const home = join(folder, `mutant-${number}`);
+    const server = await startServer(mutantProgram(home, mutant), { dataDir: join(home, 'data'), args });
+    endAfter(t, () => server);
+    const found = await firstDifference(theirs, server, { part, args: part === 'cells' ? SOME : [] });
+    await server.kill();
+    t.diagnostic(`${name}: ${JSON.stringify(found)}`);
+    if (found === undefined) unnoticed.push(name);
+  }
+  assert.deepEqual(unnoticed, []);
+});

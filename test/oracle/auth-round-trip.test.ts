@@ -219,24 +219,16 @@ async function passAround(t: TestContext, dataDir: string, passing: Passing): Pr
 
 for (const version of BUILT_VERSIONS) {
   const skip = boltSkip || skipReason(version) || skipReason('3.6');
-  test(
-    `shares users and passwords with etcd ${version} in both directions`,
-    { skip, timeout: 180_000 },
-    async (t) => {
-      const tokenOfBefore = 'etcdserver: invalid auth token';
-      await passAround(t, join(scratch(t), 'data'), { version, flags: [], tokenOfBefore });
-    },
-  );
+  test(`shares users and passwords with etcd ${version} in both directions`, { skip }, async (t) => {
+    const tokenOfBefore = 'etcdserver: invalid auth token';
+    await passAround(t, join(scratch(t), 'data'), { version, flags: [], tokenOfBefore });
+  });
 
   if (!isTestedInFull(version)) continue;
-  test(
-    `shares ES256 tokens with etcd ${version} in both directions`,
-    { skip, timeout: 180_000 },
-    async (t) => {
-      const folder = scratch(t);
-      const keys = makeKeys('ES256', folder);
-      const flags = [`--auth-token=jwt,priv-key=${keys.privateFile},sign-method=ES256,ttl=10m`];
-      await passAround(t, join(folder, 'data'), { version, flags, tokenOfBefore: 'OK' });
-    },
-  );
+  test(`shares ES256 tokens with etcd ${version} in both directions`, { skip }, async (t) => {
+    const folder = scratch(t);
+    const keys = makeKeys('ES256', folder);
+    const flags = [`--auth-token=jwt,priv-key=${keys.privateFile},sign-method=ES256,ttl=10m`];
+    await passAround(t, join(folder, 'data'), { version, flags, tokenOfBefore: 'OK' });
+  });
 }

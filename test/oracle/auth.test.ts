@@ -17,21 +17,17 @@ for (const version of BUILT_VERSIONS) {
   const skip = subjectSkip || skipReason(version);
   for (const [name, script] of Object.entries(AUTH_SCRIPTS)) {
     if (!isTestedInFull(version) && !script.isSmoke) continue;
-    test(
-      `etcdctl ${version} sees no difference in access control: ${name}`,
-      { skip, timeout: 180_000 },
-      async (t) => {
-        const folder = scratch(t);
-        const { real, subject } = await startBoth(t, folder, { args: script.serverArgs ?? [] });
-        const [theirs, ours] = await Promise.all(
-          [real, subject].map((server, side) =>
-            transcript(version, server, script, join(folder, `files-${side}`)),
-          ),
-        );
-        const different = differentLines(theirs!, ours!);
-        assert.deepEqual(different.slice(0, DIFFERENCES_SHOWN), [], `${different.length} commands differ`);
-      },
-    );
+    test(`etcdctl ${version} sees no difference in access control: ${name}`, { skip }, async (t) => {
+      const folder = scratch(t);
+      const { real, subject } = await startBoth(t, folder, { args: script.serverArgs ?? [] });
+      const [theirs, ours] = await Promise.all(
+        [real, subject].map((server, side) =>
+          transcript(version, server, script, join(folder, `files-${side}`)),
+        ),
+      );
+      const different = differentLines(theirs!, ours!);
+      assert.deepEqual(different.slice(0, DIFFERENCES_SHOWN), [], `${different.length} commands differ`);
+    });
   }
 }
 
@@ -46,21 +42,17 @@ const SHORT_LIVED: Record<string, (folder: string) => { flags: readonly string[]
 };
 
 for (const [kind, settingsIn] of Object.entries(SHORT_LIVED)) {
-  test(
-    `clientv3 renews a stale or expired token: ${kind}`,
-    { skip: subjectSkip, timeout: 90_000 },
-    async (t) => {
-      const folder = scratch(t);
-      const { flags, ttl } = settingsIn(folder);
-      const { real, subject } = await startBoth(t, folder, { args: [CHEAP_LOGINS, ...flags] });
-      const args = [`--token-ttl=${ttl}`];
-      const [theirs, ours] = await Promise.all([
-        authLines('renew', real, { args }),
-        authLines('renew', subject, { args }),
-      ]);
-      assert.ok(theirs.includes("ann | after the token's time: put | OK"), theirs.join('\n'));
-      assert.ok(theirs.includes('ann | after a change of users: put | OK'), theirs.join('\n'));
-      assertSameLines(theirs, ours);
-    },
-  );
+  test(`clientv3 renews a stale or expired token: ${kind}`, { skip: subjectSkip }, async (t) => {
+    const folder = scratch(t);
+    const { flags, ttl } = settingsIn(folder);
+    const { real, subject } = await startBoth(t, folder, { args: [CHEAP_LOGINS, ...flags] });
+    const args = [`--token-ttl=${ttl}`];
+    const [theirs, ours] = await Promise.all([
+      authLines('renew', real, { args }),
+      authLines('renew', subject, { args }),
+    ]);
+    assert.ok(theirs.includes("ann | after the token's time: put | OK"), theirs.join('\n'));
+    assert.ok(theirs.includes('ann | after a change of users: put | OK'), theirs.join('\n'));
+    assertSameLines(theirs, ours);
+  });
 }

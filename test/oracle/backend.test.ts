@@ -9,8 +9,9 @@ import { BoltBackend } from '../../src/store/backend/bolt.ts';
 import type { FileView } from '../../src/store/backend/views.ts';
 import { contentOfFile, type Content } from '../support/database-content.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
-import { Random, seedOfRun } from '../support/mutate.ts';
+import { Random } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import {
   bbolt,
   compactPhysically,
@@ -65,7 +66,7 @@ const assertSound = async (path: string): Promise<void> => {
 };
 
 test("bbolt accepts a backend's file and its views", { skip: skipReason('3.7') }, async (t) => {
-  const seed = seedOfRun();
+  const seed = SEED;
   t.diagnostic(`seed ${seed}`);
   const random = new Random(seed);
   const directory = scratch(t);

@@ -4,20 +4,20 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { randomFor, seedOfRun } from '../support/mutate.ts';
+import { randomFor } from '../support/mutate.ts';
 import { treeOf } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
 import { assertSound, flagsAt, serveInChild } from '../support/served.ts';
+import { SEED } from '../support/tier.ts';
 import { ask, freeMemberPorts, getAll, skipReason, startEtcd } from './etcd.ts';
 import { untilStorageVersion } from './healthy.ts';
-import { startSubject, isOurs } from './subject.ts';
+import { ownServerSkip, startSubject } from './subject.ts';
 
-const SEED = seedOfRun();
 const KILLS = 12;
 const STAGES = ['', 'member/snap/db', 'member/wal'];
-const skip = skipReason('3.6') || (isOurs ? false : 'it is about our own server');
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const skip = skipReason('3.6') || ownServerSkip;
 
 test('real etcd starts after our server was killed during its first start', { skip }, async (t) => {
   t.diagnostic(`ETCDKIT_SEED=${SEED}`);
@@ -36,8 +36,8 @@ test('real etcd starts after our server was killed during its first start', { sk
     );
     const first = await serveInChild(t, flags, { isWaited: false });
     const stage = join(dataDir, STAGES[i % STAGES.length]!);
-    for (let wait = 0; !existsSync(stage) && wait < 5000; wait++) await pause(1);
-    await pause(random.below(10));
+    for (let wait = 0; !existsSync(stage) && wait < 5000; wait++) await delay(1);
+    await delay(random.below(10));
     first.child.kill('SIGKILL');
     await first.ended;
     if (existsSync(join(dataDir, 'member/wal'))) withLog++;
@@ -68,7 +68,7 @@ async function untilAtRest(dataDir: string): Promise<void> {
     const now = treeOf(dataDir);
     if (isDeepStrictEqual(now, before)) return;
     before = now;
-    await pause(500);
+    await delay(500);
   }
 }
 

@@ -1,23 +1,24 @@
 /**
- * Builds the real etcd programs into the cache: `node dist/test/oracle/build.js`. 3.5 to 3.7 are built sequentially
- * from the Go modules in this folder, and 3.4 is unpacked from the distribution's packages. Up-to-date builds are
- * skipped. Without Go, it prints a warning and exits with 1, unless `ETCDKIT_ORACLE=optional`.
+ * Builds the real etcd programs into the cache: `node dist/test/oracle/build.js [3.4|3.5|3.6|3.7|tools…]`. 3.5 to 3.7
+ * are built from the Go modules in this folder, and 3.4 is unpacked from the distribution's packages. Up-to-date builds
+ * are skipped. If a build fails, it prints a warning and exits with 1, unless `ETCDKIT_ORACLE=optional`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  BUILT_VERSIONS,
-  OracleError,
   absence,
   cacheFolder,
   expectedStamp,
   isOptional,
+  OracleError,
   program,
   sourceFolder,
+  VERSIONS,
 } from './cache.ts';
 import type { Build } from './cache.ts';
 import { unpackDebian } from './debian.ts';
+import { HANG_MS } from '../support/tier.ts';
 
 const say = (text: string): void => void process.stderr.write(`[oracle] ${text}\n`);
 
@@ -27,9 +28,9 @@ function shout(lines: readonly string[]): void {
 }
 
 /** Runs a command and returns its stdout. Throws with its output if it fails. */
-function run(file: string, args: readonly string[], cwd: string, timeoutMs: number): string {
+function run(file: string, args: readonly string[], cwd: string): string {
   const env = { ...process.env, GOWORK: 'off', GOFLAGS: `${process.env['GOFLAGS'] ?? ''} -p=2`.trim() };
-  const result = spawnSync(file, args, { cwd, env, encoding: 'utf8', timeout: timeoutMs });
+  const result = spawnSync(file, args, { cwd, env, encoding: 'utf8', timeout: HANG_MS });
   if (result.error) throw new OracleError(`${file}: ${result.error.message}`, { cause: result.error });
   if (result.status === 0) return result.stdout;
   const said = `${result.stdout}${result.stderr}`.trim().slice(-3000);
@@ -65,7 +66,7 @@ function buildFromModules(version: Build): void {
     target,
     what,
   ];
-  run('go', args, sourceFolder(version), 15 * 60_000);
+  run('go', args, sourceFolder(version));
   writeStamp(version);
 }
 
@@ -73,7 +74,7 @@ function buildFromModules(version: Build): void {
 function unpackPackages(): void {
   const folder = emptyFolder('3.4');
   unpackDebian(folder, ['etcd-server', 'etcd-client']);
-  const answer = run(join(folder, 'usr', 'bin', 'etcd'), ['--version'], folder, 10_000);
+  const answer = run(join(folder, 'usr', 'bin', 'etcd'), ['--version'], folder);
   if (!answer.startsWith('etcd Version: 3.4.')) {
     throw new OracleError(`the packages hold another version: ${answer.split('\n')[0]}`);
   }
@@ -104,31 +105,23 @@ function provide(version: Build): string | undefined {
 function nameOf(version: Build): string {
   if (version === 'tools') return "etcd's tools for its files";
   const { file, args } = program(version, 'etcd');
-  return run(file, [...args, '--version'], cacheFolder(), 30_000).split('\n')[0]!;
-}
-
-function hasGo(): boolean {
-  return spawnSync('go', ['version']).status === 0;
+  return run(file, [...args, '--version'], cacheFolder()).split('\n')[0]!;
 }
 
 function main(): number {
+  const all: readonly Build[] = [...VERSIONS, 'tools'];
+  const names = process.argv.slice(2);
+  const builds = all.filter((build) => names.length === 0 || names.includes(build));
   mkdirSync(cacheFolder(), { recursive: true });
-  const debian = provide('3.4');
-  if (debian !== undefined)
-    shout(['etcd 3.4 is ABSENT: nothing is compared with it.', ...debian.split('\n')]);
-
-  const builds: readonly Build[] = [...BUILT_VERSIONS, 'tools'];
-  const isBuilt = builds.every((version) => absence(version) === undefined);
-  if (!isBuilt && !hasGo()) {
-    shout(['No Go toolchain: NOTHING WAS COMPARED with real etcd 3.5, 3.6 and 3.7.', 'Go 1.26 is needed.']);
-    return isOptional() ? 0 : 1;
-  }
   const failed = builds.filter((version) => {
     const why = provide(version);
-    if (why !== undefined) shout([`etcd ${version} did not build: nothing is compared with it.`, why]);
+    const requirement = version === '3.4' ? 'the packages of Debian 12' : 'Go 1.26';
+    if (why !== undefined) shout([`etcd ${version} did not build. It needs ${requirement}.`, why]);
     return why !== undefined;
   });
-  return failed.length === 0 || isOptional() ? 0 : 1;
+  if (failed.length === 0 || isOptional()) return 0;
+  say('to skip the tests that need these programs, set ETCDKIT_ORACLE=optional');
+  return 1;
 }
 
 process.exitCode = main();

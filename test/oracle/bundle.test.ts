@@ -14,7 +14,6 @@ import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { type EtcdServer, getAll, hashKv, skipReason, VERSIONS } from './etcd.ts';
 import { serve, startQuick } from './healthy.ts';
-import { isSoak } from './subject.ts';
 
 const BIN = join(projectRoot(), 'bin', 'etcdkit.js');
 const run = promisify(execFile);
@@ -30,7 +29,7 @@ function unpack(path: string, target: string): Manifest {
   return decodeManifest(readFileSync(join(target, 'manifest.json')));
 }
 
-for (const version of isSoak ? VERSIONS : (['3.6'] as const)) {
+for (const version of VERSIONS) {
   test(
     `etcd ${version} starts from the bundle of a stopped member`,
     { skip: skipReason(version) },
@@ -100,7 +99,7 @@ class Load {
 
 const keyOf = (writer: number, count: number): string => `${writer}/${String(count).padStart(5, '0')}`;
 
-for (const version of isSoak ? (['3.5', '3.6', '3.7'] as const) : (['3.6', '3.7'] as const)) {
+for (const version of ['3.5', '3.6', '3.7'] as const) {
   test(
     `a bundle of etcd ${version} under load is a prefix of its history with all earlier acknowledged writes`,
     { skip: skipReason(version) },

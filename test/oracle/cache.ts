@@ -85,27 +85,12 @@ export function absence(version: Build): string | undefined {
 }
 
 /**
- * Returns the state of the cache. `available` means that every version built from Go is present. `reason` names the
- * missing versions, including 3.4, and `versions` lists the usable ones.
- */
-export function oracle(): { available: boolean; reason?: string; versions: Version[] } {
-  const absent = VERSIONS.flatMap((version) => {
-    const why = absence(version);
-    return why === undefined ? [] : [{ version, text: `etcd ${version}: ${why}` }];
-  });
-  const versions = VERSIONS.filter((version) => absent.every((each) => each.version !== version));
-  const available = BUILT_VERSIONS.every((version) => versions.includes(version));
-  if (absent.length === 0) return { available, versions };
-  return { available, reason: absent.map((each) => each.text).join('; '), versions };
-}
-
-/**
- * Returns a test's `skip` option: the reason to skip a version, or false. A missing version built from Go is skipped
- * only with `ETCDKIT_ORACLE=optional`; otherwise the test runs and fails.
+ * Returns a test's `skip` option: the reason to skip a version, or false. A missing version is skipped only
+ * with `ETCDKIT_ORACLE=optional`; otherwise the test runs and fails.
  */
 export function skipReason(version: Build): string | false {
   const why = absence(version);
-  if (why === undefined || (version !== '3.4' && !isOptional())) return false;
+  if (why === undefined || !isOptional()) return false;
   return `NOT COMPARED with etcd ${version}: ${why}`;
 }
 

@@ -12,10 +12,9 @@ import { until } from '../rpc/server-under-test.ts';
 import { scratch } from '../support/scratch.ts';
 import { BUILT_VERSIONS, freeMemberPorts, skipReason, startAlone } from './etcd.ts';
 import { type Fault, FaultyCluster } from './faulty-cluster.ts';
-import { isSoak } from './subject.ts';
 
 const ROUND: readonly Fault[] = ['kill', 'freeze', 'partition'];
-const FAULTS = isSoak ? [...ROUND, ...ROUND, 'stop' as const, ...ROUND, ...ROUND] : ROUND;
+const FAULTS = [...ROUND, 'stop' as const];
 const WRITER_COUNT = 4;
 const TIMEOUT_MS = 1000;
 const SLACK_MS = 250;
@@ -122,7 +121,7 @@ async function holdLease(client: Client): Promise<() => Promise<void>> {
   };
 }
 
-for (const version of isSoak ? BUILT_VERSIONS : (['3.6'] as const)) {
+for (const version of BUILT_VERSIONS) {
   const skip = skipReason(version);
 
   test(`loses no write and no event while members of etcd ${version} fail`, { skip }, async (t) => {
@@ -136,8 +135,7 @@ for (const version of isSoak ? BUILT_VERSIONS : (['3.6'] as const)) {
     const load = new Load(client);
     t.after(() => Promise.all([load.stop(), client.close(), watcher.close()]));
     await load.start(watcher);
-    // A stalled machine can lose a lease, so the gate has none.
-    const checkLease = isSoak ? await holdLease(client) : undefined;
+    const checkLease = await holdLease(client);
     await load.untilProgress();
     for (const fault of FAULTS) {
       const victim = load.watchedMember;
@@ -148,7 +146,7 @@ for (const version of isSoak ? BUILT_VERSIONS : (['3.6'] as const)) {
       await load.untilProgress();
     }
     await load.stop();
-    await checkLease?.();
+    await checkLease();
 
     const { header, kvs } = await client.call('Range', KEYS, { timeoutMs: WAIT_MS });
     await load.untilWatched(header!.revision);

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { plainContext } from '../../src/ops/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { scratch } from '../support/scratch.ts';
+import { fullOnly } from '../support/tier.ts';
 import { makeBenchDatabase } from './bench-database.ts';
 import { freeMemberPorts, hashKv, skipReason } from './etcd.ts';
 import { restoreSingle, serve } from './healthy.ts';
-import { isSoak } from './subject.ts';
 
-const skip = skipReason('3.6') || (!isSoak && 'only in the soak: it takes minutes');
+const skip = skipReason('3.6') || fullOnly;
 
 test('round-trips 900 MB of Kubernetes data', { skip }, async (t) => {
   const folder = scratch(t);

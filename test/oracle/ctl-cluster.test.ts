@@ -8,9 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../src/client/client.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
+import { until } from '../support/wait.ts';
 import { program, skipReason, type Version } from './cache.ts';
 import { type EtcdServer, freeMemberPorts, peerUrlOf, startCluster, startEtcd } from './server.ts';
-import { endAfter, isSoak } from './subject.ts';
+import { endAfter } from './subject.ts';
 import { toolEnvironment } from './tools.ts';
 
 const TOOLS = ['etcdctl', 'ctl'] as const;
@@ -36,13 +37,6 @@ interface Site {
   client: Client;
   start(tool: Tool, line: string | string[]): Running;
   run(tool: Tool, line: string): Promise<Result>;
-}
-
-async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  for (let turn = 0; !(await isDone()); turn++) {
-    assert.ok(turn < 3000, `timed out: ${String(isDone)}`);
-    await sleep(20);
-  }
 }
 
 function startTool(t: TestContext, tool: Tool, args: string[], endpoints: string): Running {
@@ -166,7 +160,7 @@ async function playLearner(site: Site, tool: Tool, format: string): Promise<unkn
 }
 
 async function checkMembership(t: TestContext, site: Site, version: Version): Promise<void> {
-  for (const format of isSoak ? ['simple', 'json'] : ['simple'])
+  for (const format of ['simple', 'json'])
     assert.deepEqual(await playLearner(site, 'ctl', format), await playLearner(site, 'etcdctl', format));
   const ports = await freeMemberPorts();
   const { stdout } = await site.run('ctl', `member add d --learner --peer-urls ${peerUrlOf(ports)}`);
@@ -250,9 +244,9 @@ async function checkElection(site: Site): Promise<void> {
   assert.equal((await second.interrupt()).code, 0);
 }
 
-for (const version of isSoak ? (['3.5', '3.6', '3.7'] as const) : (['3.6'] as const)) {
+for (const version of ['3.5', '3.6', '3.7'] as const) {
   const skip = skipReason('3.6') || skipReason(version);
-  test(`ctl matches etcdctl against three members of ${version}`, { skip, timeout: 300_000 }, async (t) => {
+  test(`ctl matches etcdctl against three members of ${version}`, { skip }, async (t) => {
     const site = await startSite(t, version);
     await t.test('lists every member', async () => {
       await settle(site);

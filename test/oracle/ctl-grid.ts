@@ -13,9 +13,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ProgramRuns } from '../support/program-runs.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
+import { isFull } from '../support/tier.ts';
 import { program, skipReason } from './cache.ts';
 import { type EtcdServer, QUICK, startEtcd, type StartOptions } from './server.ts';
-import { endAfter, isSoak, startSubject } from './subject.ts';
+import { endAfter, startSubject } from './subject.ts';
 import { etcdctl, succeeded, toolEnvironment } from './tools.ts';
 
 const TARGETS = ['3.6', '3.5', '3.7', 'etcdkit serve'] as const;
@@ -53,7 +54,7 @@ export interface Grid {
   serverArgs?: readonly string[];
   /** Writes files to `{folder}`, and returns further options of the server. */
   prepare?(folder: string): Promise<Pick<StartOptions, 'args' | 'secure'>>;
-  /** Whether the gate runs the grid against every server. The others run against 3.6, and against all in the soak. */
+  /** Whether the grid runs against every server even outside of `test:full`. The others then run against 3.6. */
   isSample?: boolean;
 }
 
@@ -70,7 +71,7 @@ type GridTest = [title: string, options: TestOptions, run: (t: TestContext) => P
 
 /** Yields one test for each server. The test file defines them, because the runner attributes a test to its caller. */
 export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
-  for (const target of grid.isSample || isSoak ? TARGETS : TARGETS.slice(0, 1)) {
+  for (const target of grid.isSample || isFull ? TARGETS : TARGETS.slice(0, 1)) {
     const skip = skipReason('3.6') || (target !== 'etcdkit serve' && skipReason(target));
     yield [
       `ctl matches etcdctl against ${target}: ${name}`,
@@ -136,7 +137,6 @@ async function startOurs(t: TestContext, folder: string): Promise<Run> {
     const { exitCode, stdout, stderr } = await runs.run(['ctl', ...args], {
       variables,
       input: row.input,
-      limitMs: ROW_MS,
     });
     return { code: exitCode, stdout: stdout.toString('latin1'), stderr };
   };

@@ -4,11 +4,10 @@ import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { cacheFolder, OracleError } from './cache.ts';
-
-const TIMEOUT_MS = 5 * 60_000;
+import { HANG_MS } from '../support/tier.ts';
 
 function run(file: string, args: readonly string[], cwd: string): void {
-  const { error, status, stderr } = spawnSync(file, args, { cwd, encoding: 'utf8', timeout: TIMEOUT_MS });
+  const { error, status, stderr } = spawnSync(file, args, { cwd, encoding: 'utf8', timeout: HANG_MS });
   if (error) throw new OracleError(`${file}: ${error.message}`, { cause: error });
   if (status !== 0) throw new OracleError(`${file} ${args.join(' ')}: exit code ${status}\n${stderr.trim()}`);
 }

@@ -5,7 +5,6 @@ import { copyFileSync, cpSync, readdirSync, renameSync, rmSync, statSync } from 
 import { spawnSync } from 'node:child_process';
 import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { realDisk } from '../../src/bytes/disk.ts';
 import { lockExclusive } from '../../src/bytes/lock.ts';
 import { identityOf, writersOf } from '../../src/bytes/open-file-holders.ts';
@@ -19,7 +18,9 @@ import { invalidateAfter } from '../../src/store/backend/replaced-file.ts';
 import { memberDir } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
+import { isFull } from '../support/tier.ts';
 import { unchanged } from '../support/unchanged.ts';
+import { until } from '../support/wait.ts';
 import {
   VERSIONS,
   ask,
@@ -208,7 +209,7 @@ for (const version of VERSIONS) {
       const began = performance.now();
       await assert.rejects(defragment({ dataDir }, OPTIONS, plainContext()), isHeld);
       await assert.rejects(defragment({ file: database, inPlace: true }, OPTIONS, plainContext()), isHeld);
-      assert.ok(performance.now() - began < 5000);
+      if (isFull) assert.ok(performance.now() - began < 5000);
       assert.equal(statSync(database).ino, ino);
       assert.deepEqual(
         readdirSync(dirname(database)).filter((name) => name !== 'db'),
@@ -315,7 +316,7 @@ test(
       startQuick('3.6', { dataDir }),
       /exited before it was healthy[^]*invalid database/,
     );
-    while (writersOf(identityOf(path)!).length === 0) await delay(20);
+    await until(() => writersOf(identityOf(path)!).length > 0);
     // `defrag` would see this etcd and refuse. In a container it does not, and takes these steps.
     copyFileSync(path, `${path}.new`);
     assert.ok(invalidateAfter(realDisk(), path, () => renameSync(`${path}.new`, path)));

@@ -6,11 +6,11 @@ import { after, before, describe, test } from 'node:test';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { assertTruthful, identityOf, liveAt } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
+import { isFull } from '../support/tier.ts';
 import { keysAfterRestore, rescue, type Rescue } from './disaster-recovery.ts';
 import { makeOriginals, type Originals, Site } from './disaster-site.ts';
 import { DISASTERS } from './disasters.ts';
 import { skipReason, VERSIONS } from './etcd.ts';
-import { isSoak } from './subject.ts';
 
 /** Fails if the report calls a revision lost that was not destroyed, or if the result's history has a hole. */
 function assertLostRevisions({ history, destroyedRevisions, originals }: Site, result: Rescue): void {
@@ -30,7 +30,7 @@ function assertLostRevisions({ history, destroyedRevisions, originals }: Site, r
   );
 }
 
-for (const version of isSoak ? VERSIONS : (['3.6'] as const)) {
+for (const version of isFull ? VERSIONS : (['3.6'] as const)) {
   describe(`etcd ${version}`, { skip: skipReason(version) }, () => {
     const folder = scratch({ after });
     let originals: Originals;

@@ -6,15 +6,14 @@ import { OracleError } from './cache.ts';
 import type { Version } from './cache.ts';
 import { etcdctl, runTool, succeeded } from './tools.ts';
 import type { ToolResult } from './tools.ts';
+import { HANG_MS } from '../support/tier.ts';
 
-export { OracleError, VERSIONS, BUILT_VERSIONS, oracle, skipReason } from './cache.ts';
+export { OracleError, VERSIONS, BUILT_VERSIONS, skipReason } from './cache.ts';
 export type { Tool, Version } from './cache.ts';
 export { bbolt, etcdctl, etcdutl, runTool, succeeded } from './tools.ts';
 export type { EtcdctlOptions, ToolOptions, ToolResult } from './tools.ts';
 export { freeMemberPorts, peerUrlOf, startAlone, startCluster, startEtcd, untilHealthy } from './server.ts';
 export type { EtcdServer, Ports, StartOptions } from './server.ts';
-
-const LONG_TIMEOUT_MS = 15 * 60_000;
 
 /** The server that a client helper calls, such as an `EtcdServer`. With authentication, add `user: 'name:password'`. */
 export interface Target {
@@ -88,7 +87,7 @@ function headerOf(value: unknown): ResponseHeader {
 }
 
 /** Runs etcdctl against a server and throws unless it exits with 0. */
-export function ask(target: Target, args: readonly string[], timeoutMs = 60_000): Promise<ToolResult> {
+export function ask(target: Target, args: readonly string[], timeoutMs = HANG_MS): Promise<ToolResult> {
   const user = target.user === undefined ? [] : [`--user=${target.user}`];
   const options = { endpoint: target.endpoint, timeoutMs };
   // etcdctl's own limit is 5 s for a short command.
@@ -98,7 +97,7 @@ export function ask(target: Target, args: readonly string[], timeoutMs = 60_000)
 /** Returns the server's hash of all key records up to a revision (by default the current one). */
 export async function hashKv(target: Target, revision = 0): Promise<HashKv> {
   const args = ['endpoint', 'hashkv', `--rev=${revision}`, '--write-out=json'];
-  const [answer] = parseEtcdJson((await ask(target, args, LONG_TIMEOUT_MS)).stdout) as [Json];
+  const [answer] = parseEtcdJson((await ask(target, args)).stdout) as [Json];
   const body = answer['HashKV'] as Json;
   const hashKv: HashKv = {
     header: headerOf(body['header']),
@@ -115,7 +114,7 @@ export async function getAll(
   revision = 0,
 ): Promise<{ header: ResponseHeader; kvs: KeyValue[] }> {
   const args = ['get', '', '--prefix', `--rev=${revision}`, '--write-out=json'];
-  const answer = parseEtcdJson((await ask(target, args, LONG_TIMEOUT_MS)).stdout) as Json;
+  const answer = parseEtcdJson((await ask(target, args)).stdout) as Json;
   const kvs = ((answer['kvs'] ?? []) as Json[]).map((kv) => ({
     key: bytesOf(kv['key']),
     value: bytesOf(kv['value']),
@@ -146,12 +145,12 @@ export async function endpointStatus(target: Target): Promise<EndpointStatus> {
 
 /** Compacts up to a revision and waits until the old records are gone from the file. */
 export async function compactPhysically(target: Target, revision: number): Promise<void> {
-  await ask(target, ['compaction', '--physical', String(revision)], LONG_TIMEOUT_MS);
+  await ask(target, ['compaction', '--physical', String(revision)]);
 }
 
 /** Saves a backup to a file that must not exist. */
 export async function snapshotSave(target: Target, path: string): Promise<void> {
-  await ask(target, ['snapshot', 'save', path], LONG_TIMEOUT_MS);
+  await ask(target, ['snapshot', 'save', path]);
 }
 
 /** A Kubernetes-like load with many concurrent writers. Each key's history depends only on the seed. */
@@ -209,7 +208,7 @@ export interface LoadReport {
 export async function runLoad(
   target: Target,
   load: BenchLoad | MixedLoad,
-  limitMs = LONG_TIMEOUT_MS,
+  limitMs = HANG_MS,
 ): Promise<LoadReport> {
   const { kind, ...settings } = load;
   if (target.user !== undefined) throw new OracleError('the load program does not log in');

@@ -20,7 +20,7 @@ export interface Step {
 export interface Script {
   readonly steps: readonly Step[];
   readonly serverArgs?: readonly string[];
-  /** Whether the other etcdctl versions also run the script outside the soak. */
+  /** Whether the other etcdctl versions also run the script outside of `test:full`. */
   readonly isSmoke?: boolean;
 }
 

@@ -18,19 +18,15 @@ async function becomes(isSo: () => Promise<boolean>, timeoutMs: number): Promise
   return true;
 }
 
-test(
-  'periodic auto-compaction removes revisions older than the retention time',
-  { skip, timeout: 60_000 },
-  async (t) => {
-    const args = ['--auto-compaction-mode=periodic', '--auto-compaction-retention=2s'];
-    const { real, subject } = await startBoth(t, scratch(t), { args });
-    const outcome = async (server: EtcdServer): Promise<boolean> => {
-      for (let number = 0; number < 5; number++) await ask(server, ['put', 'a', String(number)]);
-      return becomes(async () => (await hashKv(server)).compactRevision >= 5, 15_000);
-    };
-    assert.deepEqual(await Promise.all([real, subject].map(outcome)), [true, true]);
-  },
-);
+test('periodic auto-compaction removes revisions older than the retention time', { skip }, async (t) => {
+  const args = ['--auto-compaction-mode=periodic', '--auto-compaction-retention=2s'];
+  const { real, subject } = await startBoth(t, scratch(t), { args });
+  const outcome = async (server: EtcdServer): Promise<boolean> => {
+    for (let number = 0; number < 5; number++) await ask(server, ['put', 'a', String(number)]);
+    return becomes(async () => (await hashKv(server)).compactRevision >= 5, 15_000);
+  };
+  assert.deepEqual(await Promise.all([real, subject].map(outcome)), [true, true]);
+});
 
 /** Half of the TTL passes before the kill. The other half allows for a busy machine. */
 const TTL_S = 12;
@@ -81,19 +77,12 @@ async function leaseAcrossKill(
   }
 }
 
-test(
-  'a lease survives a kill, restarts its TTL, and then expires',
-  {
-    skip,
-    timeout: 90_000,
-  },
-  async (t) => {
-    const folder = scratch(t);
-    const [real, subject] = await Promise.all([
-      leaseAcrossKill((options) => startEtcd('3.6', options), join(folder, 'real')),
-      leaseAcrossKill(startSubject, join(folder, 'subject')),
-    ]);
-    assert.equal((real as { isGone: boolean }).isGone, true);
-    assert.deepEqual(subject, real);
-  },
-);
+test('a lease survives a kill, restarts its TTL, and then expires', { skip }, async (t) => {
+  const folder = scratch(t);
+  const [real, subject] = await Promise.all([
+    leaseAcrossKill((options) => startEtcd('3.6', options), join(folder, 'real')),
+    leaseAcrossKill(startSubject, join(folder, 'subject')),
+  ]);
+  assert.equal((real as { isGone: boolean }).isGone, true);
+  assert.deepEqual(subject, real);
+});

@@ -17,7 +17,6 @@ import {
   freeMemberPorts,
   getAll,
   hashKv,
-  oracle,
   parseEtcdJson,
   peerUrlOf,
   runLoad,
@@ -49,11 +48,6 @@ async function snapshotStatus(version: Version, file: string): Promise<Record<st
   const { stdout } = await succeeded(tool(version, ['snapshot', 'status', file, '--write-out=json']));
   return parseEtcdJson(stdout) as Record<string, unknown>;
 }
-
-test('reports missing programs', (t) => {
-  const { reason } = oracle();
-  if (reason !== undefined) t.diagnostic(`NOT COMPARED: ${reason}`);
-});
 
 for (const version of VERSIONS) {
   const skip = skipReason(version);

@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { compactPhysically, getAll, hashKv, runLoad } from './etcd.ts';
 import type { EtcdServer } from './etcd.ts';
-import { isOurs, isSoak, startBoth, subjectSkip as skip } from './subject.ts';
+import { isOurs, startBoth, subjectSkip as skip } from './subject.ts';
 
-const SEEDS = isSoak ? 20 : 3;
+const HISTORIES = 3;
 
 /**
  * Returns the hash and compaction revision at several revisions. Skips the compaction revision itself: until it
@@ -30,7 +31,7 @@ async function hashesOf(server: EtcdServer): Promise<object[]> {
   return hashes;
 }
 
-for (let seed = 1; seed <= SEEDS; seed++) {
+for (let seed = SEED; seed < SEED + HISTORIES; seed++) {
   test(`equal histories have equal hashes: seed ${seed}`, { skip }, async (t) => {
     const { real, subject } = await startBoth(t, scratch(t), { snapshotCount: 100 });
     const load = { kind: 'mixed', seed, operations: 400, users: !isOurs && seed % 2 === 0 } as const;

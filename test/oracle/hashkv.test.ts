@@ -35,8 +35,6 @@ const REVISIONS_MAX_34 = 40;
 const COMPACTED = 'mvcc: required revision has been compacted';
 const FUTURE = 'mvcc: required revision is a future revision';
 
-const counts = { revisions: 0, moments: 0, byEtcdutl: 0 };
-
 /** Returns our hash, or the upstream error message. */
 async function ourHash(path: string, revision: number): Promise<HashKVReport | string> {
   try {
@@ -105,7 +103,6 @@ async function compareMoment(server: EtcdServer, backup: string): Promise<void> 
       await serverHash(server, revision),
       `revision ${revision} of ${last}`,
     );
-    counts.revisions++;
   }
   assert.equal(await ourHash(backup, last + 1), FUTURE);
   if (newest.compactRevision > 1) assert.equal(await ourHash(backup, newest.compactRevision - 1), COMPACTED);
@@ -113,7 +110,6 @@ async function compareMoment(server: EtcdServer, backup: string): Promise<void> 
     assert.equal(await serverHash(server, last + 1), FUTURE);
     if (newest.compactRevision > 1) assert.equal(await serverHash(server, 1), COMPACTED);
   }
-  counts.moments++;
 }
 
 /** Writes a short history with one revision per step, and compacts at each kind of position in turn. */
@@ -160,7 +156,6 @@ async function etcdutlHash(database: string, revision: number): Promise<HashKVRe
   const copy = `${database}.copy`;
   copyFileSync(database, copy);
   const result = await etcdutl('3.7', ['hashkv', copy, `--rev=${revision}`, '--write-out=json']);
-  counts.byEtcdutl++;
   if (result.code !== 0) return /^Error: (.*)$/m.exec(result.stderr)?.[1] ?? result.stderr;
   return JSON.parse(result.stdout) as HashKVReport;
 }
@@ -254,10 +249,4 @@ test("prints hashkv in etcdutl's format", { skip: skipReason('3.7') || skipReaso
       assert.equal(ours.stdout, theirs.stdout, `${format} as ${version}: ${ours.stderr}`);
     }
   }
-});
-
-test('reports the number of comparisons', (t) => {
-  t.diagnostic(
-    `${counts.revisions} revisions at ${counts.moments} moments with servers, ${counts.byEtcdutl} with etcdutl`,
-  );
 });

@@ -26,6 +26,7 @@ import {
   VERSIONS,
 } from './etcd.ts';
 import type { EtcdServer, Ports, StartOptions, Version } from './etcd.ts';
+import { until } from '../support/wait.ts';
 
 /** One healthy database or directory. */
 export interface Sample {
@@ -108,13 +109,11 @@ export async function defragOffline(version: Version, dataDir: string): Promise<
 
 /** Waits until the server has written the expected storage version, a few seconds after startup. */
 export async function untilStorageVersion(server: EtcdServer, expected: string): Promise<void> {
-  for (let left = 300; left > 0; left--) {
+  await until(async () => {
     const { stdout } = await ask(server, ['endpoint', 'status', '--write-out=json']);
     const [answer] = parseEtcdJson(stdout) as [{ Status: { storageVersion?: string } }];
-    if (answer.Status.storageVersion === expected) return;
-    await delay(100);
-  }
-  throw new OracleError(`etcd ${server.version} did not reach storage version ${expected}`);
+    return answer.Status.storageVersion === expected;
+  }, 100);
 }
 
 /** Starts a write load, and kills the server some time after the first writes. */

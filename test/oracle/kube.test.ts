@@ -1,16 +1,18 @@
 // Simulates a kube-apiserver: list at a revision, watch from it, conditional writes, leases and periodic compaction. No
-// event may be missed, and memory must not grow over time. Runs for ten minutes in the soak, and for seconds otherwise.
+// event may be missed, and memory must not grow over time.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memory } from '../bench/server-process.ts';
 import { scratch } from '../support/scratch.ts';
+import { MINUTES } from '../support/tier.ts';
 import { endpointStatus, runTool, succeeded } from './etcd.ts';
-import { endAfter, isOurs, isSoak, startSubject, subjectSkip as skip } from './subject.ts';
+import { endAfter, isOurs, startSubject, subjectSkip as skip } from './subject.ts';
 
-const SECONDS = isSoak ? 600 : 25;
-const COMPACT_SECONDS = isSoak ? 120 : 5;
+/** Slow growth shows only in a long run, so the workload takes a sixth of `--minutes`, up to 500 s. */
+const COMPACT_SECONDS = Math.min(Math.max(5, Math.round(2 * MINUTES)), 100);
+const SECONDS = 5 * COMPACT_SECONDS;
 /** Fraction of the run after which the state has its full size and the first compactions are done. */
 const SETTLED_SHARE = 0.5;
 const GROWTH_MAX = 64e6;
@@ -26,10 +28,7 @@ interface KubeReport {
 
 test(
   `a kube-apiserver workload of ${SECONDS} s misses no events and keeps memory stable`,
-  {
-    skip,
-    timeout: (SECONDS + 120) * 1000,
-  },
+  { skip },
   async (t) => {
     const server = await startSubject({ dataDir: join(scratch(t), 'data') });
     endAfter(t, () => server);

@@ -1,5 +1,5 @@
 // Compares `serve --backend level` with real etcd. The same history yields the same keys and hashes across a kill, a
-// compaction and a rewrite, and real etcd starts from its backup. The soak runs all server tests on this engine.
+// compaction and a rewrite, and real etcd starts from its backup. The area `level` runs all server tests on this engine.
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,11 +22,11 @@ import {
   startEtcd,
   succeeded,
 } from './etcd.ts';
-import { endAfter, isOurs, startSubject, subjectSkip } from './subject.ts';
+import { endAfter, ownServerSkip, startSubject, subjectSkip } from './subject.ts';
 
-const skip = subjectSkip || (isOurs ? false : 'it is about our own server');
+const skip = subjectSkip || ownServerSkip;
 
-test('the level engine holds the same data as real etcd', { skip, timeout: 180_000 }, async (t) => {
+test('the level engine holds the same data as real etcd', { skip }, async (t) => {
   const folder = scratch(t);
   const dataDir = join(folder, 'subject');
   const real = await startEtcd('3.6', { dataDir: join(folder, 'real') });

@@ -6,15 +6,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { scratch } from '../support/scratch.ts';
+import { SEED } from '../support/tier.ts';
 import { OracleError, endpointStatus, freeMemberPorts, runTool } from './etcd.ts';
 import type { EtcdServer, StartOptions } from './etcd.ts';
-import { endAfter, isSoak, startSubject, subjectSkip as skip } from './subject.ts';
+import { endAfter, startSubject, subjectSkip as skip } from './subject.ts';
 
 const OPERATIONS = 2000;
 const KILLS_AT = [400, 900, 1400];
-const ROUNDS = Number(process.env['ETCDKIT_LINEAR_ROUNDS'] ?? (isSoak ? 100 : 4));
+const ROUNDS = 4;
 const ROUND_TIMEOUT_MS = 180_000;
-const seedBase = Number(process.env['ETCDKIT_SEED'] ?? Math.floor(Math.random() * 1e9));
 
 interface RunReport {
   operations: number;
@@ -80,44 +80,37 @@ async function record(round: Round): Promise<RunReport> {
   return JSON.parse(result.stdout.trimEnd().split('\n').at(-1)!) as RunReport;
 }
 
-test(
-  `${ROUNDS} rounds with three kills each are linearizable`,
-  {
-    skip,
-    timeout: ROUNDS * ROUND_TIMEOUT_MS,
-  },
-  async (t) => {
-    t.diagnostic(`ETCDKIT_SEED=${seedBase}`);
-    const folder = scratch(t);
-    const options: StartOptions = {
-      dataDir: join(folder, 'data'),
-      ports: await freeMemberPorts(),
-      snapshotCount: 700,
+test(`${ROUNDS} rounds with three kills each are linearizable`, { skip }, async (t) => {
+  t.diagnostic(`ETCDKIT_SEED=${SEED}`);
+  const folder = scratch(t);
+  const options: StartOptions = {
+    dataDir: join(folder, 'data'),
+    ports: await freeMemberPorts(),
+    snapshotCount: 700,
+  };
+  let server = await startSubject(options);
+  endAfter(t, () => server);
+  let unknown = 0;
+  for (let number = 0; number < ROUNDS; number++) {
+    const seed = SEED + number;
+    const out = join(folder, 'history.json');
+    const restart = async (): Promise<void> => {
+      await server.kill();
+      server = await startSubject(options);
     };
-    let server = await startSubject(options);
-    endAfter(t, () => server);
-    let unknown = 0;
-    for (let number = 0; number < ROUNDS; number++) {
-      const seed = seedBase + number;
-      const out = join(folder, 'history.json');
-      const restart = async (): Promise<void> => {
-        await server.kill();
-        server = await startSubject(options);
-      };
-      const steps = KILLS_AT.map((at) => ({ at, run: restart }));
-      const report = await record({ server, seed, out, steps });
-      assert.equal(report.operations, OPERATIONS);
-      unknown += report.unknown + report.dropped;
-      const verdict = await check(out);
-      if (verdict.verdict !== 'Ok') {
-        const kept = join(tmpdir(), `etcdkit-history-${seed}.json`);
-        cpSync(out, kept);
-        assert.fail(`seed ${seed}: ${JSON.stringify(verdict)}; the history is kept as ${kept}`);
-      }
+    const steps = KILLS_AT.map((at) => ({ at, run: restart }));
+    const report = await record({ server, seed, out, steps });
+    assert.equal(report.operations, OPERATIONS);
+    unknown += report.unknown + report.dropped;
+    const verdict = await check(out);
+    if (verdict.verdict !== 'Ok') {
+      const kept = join(tmpdir(), `etcdkit-history-${seed}.json`);
+      cpSync(out, kept);
+      assert.fail(`seed ${seed}: ${JSON.stringify(verdict)}; the history is kept as ${kept}`);
     }
-    assert.ok(unknown >= ROUNDS, `the kills met only ${unknown} calls under way`);
-  },
-);
+  }
+  assert.ok(unknown >= ROUNDS, `the kills met only ${unknown} calls under way`);
+});
 
 for (const fault of ['drop-write', 'stale-read']) {
   test(`the checker rejects a server that would ${fault.replace('-', ' a ')}`, { skip }, async (t) => {

@@ -7,13 +7,13 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { plainContext } from '../../src/ops/context.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate-plan.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { appendTo, copyMember } from '../support/member-copy.ts';
+import { until } from '../support/wait.ts';
 import {
   ask,
   type EtcdServer,
@@ -102,7 +102,7 @@ async function assertUpstreamDies(dataDir: string, from: Tested, to: Tested, por
   const report = await verdictOn(dataDir, to);
   await assert.rejects(
     async () => {
-      const server = await startEtcd(to, { dataDir, ports, timeoutMs: 15_000 });
+      const server = await startEtcd(to, { dataDir, ports });
       await server.kill();
     },
     (error) => {
@@ -137,7 +137,7 @@ async function assertBoots(
 }
 
 async function untilClusterVersion(server: EtcdServer, version: Tested): Promise<void> {
-  for (let i = 0; ; i++) {
+  await until(async () => {
     const text = await new Promise<string>((fulfil, reject) => {
       get(`${server.endpoint}/version`, { agent: false }, (response) => {
         let body = '';
@@ -146,10 +146,8 @@ async function untilClusterVersion(server: EtcdServer, version: Tested): Promise
       }).once('error', reject);
     });
     const { etcdcluster } = JSON.parse(text) as { etcdcluster: string };
-    if (etcdcluster === `${version}.0`) return;
-    assert.ok(i < 60, `the cluster version stays at ${etcdcluster}`);
-    await delay(250);
-  }
+    return etcdcluster === `${version}.0`;
+  });
 }
 
 const SNAPS = [
@@ -348,7 +346,7 @@ test('refuses an unapplied version entry that would crash 3.5', { skip }, async 
   await run(dataDir, '3.5', { fixClusterVersion: true, force: true });
   assert.equal((await verdictOn(dataDir, '3.5')).findings[0]?.code, 'upgrade.cluster-version');
   await assert.rejects(
-    startEtcd('3.5', { dataDir, timeoutMs: 15_000 }),
+    startEtcd('3.5', { dataDir }),
     /server version is lower than determined cluster version/,
   );
 });

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
+import { until } from '../support/wait.ts';
 import { ask, skipReason, startAlone, type Target } from './etcd.ts';
 import { startMountProcess } from './mounted.ts';
 import { QUICK } from './server.ts';
@@ -93,12 +93,7 @@ async function varsOf(server: Target): Promise<unknown> {
   };
 }
 
-/** Waits until `isMet` resolves to true. The test's timeout ends the wait. */
-async function until({ signal }: TestContext, isMet: () => Promise<boolean>): Promise<void> {
-  while (!(await isMet())) await delay(50, undefined, { signal });
-}
-
-test('a member and a scratch mount report what etcd 3.7 reports', { skip, timeout: 120_000 }, async (t) => {
+test('a member and a scratch mount report what etcd 3.7 reports', { skip }, async (t) => {
   const servers = await startAll(t);
 
   await t.test('request and range durations have equal series and counts', async () => {
@@ -112,17 +107,17 @@ test('a member and a scratch mount report what etcd 3.7 reports', { skip, timeou
     for (const each of ours) assert.deepEqual(each, theirs);
   });
 
-  await t.test('a granted lease expires with its key, and the database grows', async (t) => {
+  await t.test('a granted lease expires with its key, and the database grows', async () => {
     const check = async (server: Target): Promise<void> => {
       const sizeOf = async (): Promise<number> =>
         Number((await post(server, 'maintenance/status', {}))['dbSize']);
       const before = await sizeOf();
       await post(server, 'kv/put', { key: btoa('large'), value: btoa('x'.repeat(500_000)) });
-      await until(t, async () => (await sizeOf()) > before + 400_000);
+      await until(async () => (await sizeOf()) > before + 400_000);
       assert.equal((await post(server, 'lease/grant', { ID: 8, TTL: 1 }))['TTL'], '1');
       await post(server, 'kv/put', { key, lease: 8 });
-      await until(t, async () => (await post(server, 'lease/timetolive', { ID: 8 }))['TTL'] === '-1');
-      await until(t, async () => (await post(server, 'kv/range', { key }))['kvs'] === undefined);
+      await until(async () => (await post(server, 'lease/timetolive', { ID: 8 }))['TTL'] === '-1');
+      await until(async () => (await post(server, 'kv/range', { key }))['kvs'] === undefined);
     };
     await Promise.all(servers.map(check));
   });

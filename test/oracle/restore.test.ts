@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { plainContext } from '../../src/ops/context.ts';
 import { type RestoreOptions, type RestoreReport, restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { scratch } from '../support/scratch.ts';
+import { until } from '../support/wait.ts';
 import {
   ask,
   etcdctl,
@@ -189,12 +191,7 @@ async function untilTaken(
   { endpoint }: EtcdServer,
   args: readonly string[],
 ): Promise<void> {
-  for (let left = 100; ; left--) {
-    const { code, stderr } = await etcdctl(version, args, { endpoint });
-    if (code === 0) return;
-    assert.ok(left > 0, stderr);
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+  await until(async () => (await etcdctl(version, args, { endpoint })).code === 0, 200);
 }
 
 interface Three {
@@ -315,8 +312,8 @@ describe('other restore options', { concurrency: 2 }, () => {
         const dir = scratch(t);
         const { start } = await restoreOne(dir, snapshot, { targetVersion: to });
         const server = await started(t, to, start);
-        // The monitor runs every four seconds.
-        await new Promise((resolve) => setTimeout(resolve, 4500));
+        // The monitor runs every four seconds, and logs nothing if it changes nothing.
+        await delay(4500);
         await succeeded(
           etcdctl(to, ['snapshot', 'save', join(dir, 'later.db')], { endpoint: server.endpoint }),
         );

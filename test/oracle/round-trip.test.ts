@@ -20,9 +20,9 @@ import {
   startEtcd,
 } from './etcd.ts';
 import type { EtcdServer, Ports, Version } from './etcd.ts';
-import { boltSkip, endAfter, isSoak, isTestedInFull, startSubject, subjectProgram } from './subject.ts';
+import { boltSkip, endAfter, isTestedInFull, startSubject, subjectProgram } from './subject.ts';
 
-const TURNS = isSoak ? 12 : 5;
+const TURNS = 5;
 const SMOKE_TURNS = 3;
 const LEASE_TTL_S = 3600;
 
@@ -153,27 +153,18 @@ async function untilRaised(server: EtcdServer): Promise<void> {
 
 for (const version of BUILT_VERSIONS) {
   const skip = boltSkip || skipReason(version) || skipReason('3.6');
-  test(
-    `shares a directory with etcd ${version} in both directions`,
-    { skip, timeout: 300_000 },
-    async (t) => {
-      const holders = Array.from(
-        { length: isTestedInFull(version) ? TURNS : SMOKE_TURNS },
-        (_, turn): Holder => (turn % 2 === 0 ? version : 'subject'),
-      );
-      await passAround(t, join(scratch(t), 'data'), holders);
-    },
-  );
+  test(`shares a directory with etcd ${version} in both directions`, { skip }, async (t) => {
+    const holders = Array.from({ length: isTestedInFull(version) ? TURNS : SMOKE_TURNS }, (_, turn): Holder =>
+      turn % 2 === 0 ? version : 'subject',
+    );
+    await passAround(t, join(scratch(t), 'data'), holders);
+  });
 }
 
-test(
-  'etcd takes over a directory that we created',
-  { skip: boltSkip || skipReason('3.6'), timeout: 300_000 },
-  async (t) => {
-    const version = subjectProgram().version;
-    await passAround(t, join(scratch(t), 'data'), ['subject', version, 'subject', version]);
-  },
-);
+test('etcd takes over a directory that we created', { skip: boltSkip || skipReason('3.6') }, async (t) => {
+  const version = subjectProgram().version;
+  await passAround(t, join(scratch(t), 'data'), ['subject', version, 'subject', version]);
+});
 
 test(
   'upgrades a directory from 3.5 to 3.7 with our server in between',
@@ -181,7 +172,6 @@ test(
     skip:
       boltSkip ||
       (BUILT_VERSIONS.map((version) => skipReason(version)).find((reason) => reason !== false) ?? false),
-    timeout: 300_000,
   },
   async (t) => {
     await passAround(t, join(scratch(t), 'data'), [

@@ -90,7 +90,15 @@ export class Host {
 
   /** Runs a script with bash, which stops at the first failing command. */
   async shell(script: string, input = ''): Promise<{ code: number | null; output: string }> {
-    const [file, ...args] = [...this.wrapper, 'bash', '-euo', 'pipefail', '-c', prelude(this.home) + script];
+    const [file, ...args] = [
+      ...this.wrapper,
+      'bash',
+      '--norc',
+      '-euo',
+      'pipefail',
+      '-c',
+      prelude(this.home) + script,
+    ];
     const child = spawn(file, args, {
       env: toolEnvironment(this.variables),
       stdio: ['pipe', 'pipe', 'pipe', 'pipe'],

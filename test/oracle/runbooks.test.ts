@@ -276,7 +276,7 @@ async function noValidBackup(book: Runbook, [host]: Hosts): Promise<void> {
 /** Returns the reason to skip a test that mounts a file system, or false. */
 function whyNoMounts(): string | false {
   const probe = spawnSync('unshare', [...NAMESPACE_FLAGS, 'mount', '-t', 'tmpfs', 'disk', tmpdir()]);
-  return probe.status === 0 ? false : 'it needs a mount namespace';
+  return probe.status === 0 ? false : 'needs the right to mount';
 }
 
 const ONE = ['default'];

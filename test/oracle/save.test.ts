@@ -34,7 +34,6 @@ import {
 import { databaseIn, restoreSingle, startQuick } from './healthy.ts';
 import { killAll, readLog } from './killed-cluster.ts';
 import { QUICK } from './server.ts';
-import { isTestedInFull } from './subject.ts';
 
 const TESTED = ['3.5', '3.6', '3.7'] as const;
 type Tested = (typeof TESTED)[number];
@@ -308,7 +307,7 @@ function keysIn(rows: DatabaseRows): Set<string> {
 const ofLoad = (keys: Iterable<string>): string[] =>
   [...keys].filter((key) => key.startsWith('under-load/')).sort();
 
-for (const version of TESTED.filter(isTestedInFull)) {
+for (const version of TESTED) {
   test(
     `a backup of each of three killed members of ${version} has that member's committed entries`,
     { skip: skipReason(version) },

@@ -13,9 +13,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { program, OracleError } from './cache.ts';
 import type { Version } from './cache.ts';
 import { toolEnvironment } from './tools.ts';
+import { HANG_MS } from '../support/tier.ts';
 
 const LOG_SIZE_MAX = 4 << 20;
-const STOP_TIMEOUT_MS = 30_000;
 
 /** Options for starting one member. Without `ports`, free ports are chosen. */
 export interface StartOptions {
@@ -34,7 +34,7 @@ export interface StartOptions {
   unsafeNoFsync?: boolean;
   snapshotCount?: number;
   forceNewCluster?: boolean;
-  /** Time limit for becoming healthy. Defaults to 30 s. */
+  /** Time limit for becoming healthy. Defaults to `HANG_MS`. */
   timeoutMs?: number;
   /**
    * Log message of a server that will never be healthy. After the timeout, waits up to another minute for it to appear.
@@ -299,13 +299,13 @@ function launch(program: ServerProgram, options: StartOptions, ports: Ports): Et
     const wait = new AbortController();
     const isGone = await Promise.race([
       exited.then(() => true),
-      delay(STOP_TIMEOUT_MS, false, { signal: wait.signal }),
+      delay(HANG_MS, false, { signal: wait.signal }),
     ]);
     wait.abort();
     if (isGone) return;
     child.kill('SIGKILL');
     await exited;
-    throw new OracleError(`${label} did not stop within ${STOP_TIMEOUT_MS} ms of ${signal}`);
+    throw new OracleError(`${label} did not stop within ${HANG_MS} ms of ${signal}`);
   };
   return {
     version,
@@ -346,7 +346,7 @@ function keepLog(child: ChildProcess): () => string {
  * Waits until a started server is healthy, as after a change of leader. Throws an OracleError with the tail of
  * its log if it exits or is not healthy in time.
  */
-export function untilHealthy(server: EtcdServer, timeoutMs = 30_000): Promise<void> {
+export function untilHealthy(server: EtcdServer, timeoutMs = HANG_MS): Promise<void> {
   return until(server, timeoutMs, () => isHealthy(server.health));
 }
 
@@ -354,7 +354,7 @@ export function untilHealthy(server: EtcdServer, timeoutMs = 30_000): Promise<vo
 function untilStarted(
   server: EtcdServer,
   readyText: string,
-  { timeoutMs = 30_000, lastWords }: StartOptions,
+  { timeoutMs = HANG_MS, lastWords }: StartOptions,
 ): Promise<void> {
   const isServing = (): boolean => server.log().includes(readyText);
   const isMet = async (): Promise<boolean> => isServing() && (await isHealthy(server.health));

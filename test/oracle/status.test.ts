@@ -13,7 +13,6 @@ import { BUILT_VERSIONS, VERSIONS, etcdctl, etcdutl, skipReason, succeeded } fro
 import type { Version } from './etcd.ts';
 import { SINGLE_RECIPES, databaseIn } from './healthy.ts';
 import type { Sample } from './healthy.ts';
-import { isTestedInFull } from './subject.ts';
 
 const FORMATS = ['simple', 'json', 'fields', 'table'];
 /** Recipes whose databases differ most, with the formats in which their backups are compared. */
@@ -24,9 +23,6 @@ const KINDS: Record<string, readonly string[]> = {
   restored: ['simple'],
   tombstones: ['simple'],
 };
-
-/** Recipes for the versions that are not tested in full. */
-const SMOKE = ['mixed', 'tombstones'];
 
 /** etcdutl's JSON output. 3.5 has no version field. */
 interface Status {
@@ -80,13 +76,9 @@ async function compareOutput(version: Version, args: readonly string[]): Promise
   assert.equal(ours.code, theirs.code, `${what}: ${ours.stderr}`);
 }
 
-const counts = { databases: 0, numbers: 0, outputs: 0 };
-
 async function compareNumbers(version: Version, path: string): Promise<void> {
-  counts.databases++;
   for (const tool of version === '3.4' ? VERSIONS : BUILT_VERSIONS) {
     assert.deepEqual(await ourStatus(path, tool), await theirStatus(path, tool), `${path} as ${tool}`);
-    counts.numbers++;
   }
 }
 
@@ -94,22 +86,19 @@ async function compareFormats(path: string, formats: readonly string[]): Promise
   for (const version of BUILT_VERSIONS) {
     for (const format of formats) {
       await compareOutput(version, ['snapshot', 'status', path, `--write-out=${format}`]);
-      counts.outputs++;
     }
   }
 }
 
 for (const version of VERSIONS) {
   for (const [kind, formats] of Object.entries(KINDS)) {
-    const isFull = isTestedInFull(version);
-    if (!isFull && !SMOKE.includes(kind)) continue;
     const { make } = SINGLE_RECIPES.find(({ name }) => name === `${kind} ${version}`)!;
     test(`status of ${kind} ${version}`, { skip: skipReason(version) }, async (t) => {
       const sample = async ({ path }: Sample): Promise<void> => {
         const isDirectory = statSync(path).isDirectory();
         const database = isDirectory ? databaseIn(path) : path;
         await compareNumbers(version, database);
-        if (!isDirectory) await compareFormats(database, isFull ? formats : ['table']);
+        if (!isDirectory) await compareFormats(database, formats);
       };
       await make({ folder: scratch(t), sample });
     });
@@ -131,10 +120,4 @@ test('a missing file and a missing argument', { skip: skipReason('3.7') }, async
       assert.equal(errorOf(ours.stderr), errorOf(theirs.stderr));
     }
   }
-});
-
-test('reports the number of comparisons', (t) => {
-  t.diagnostic(
-    `${counts.databases} databases, ${counts.numbers} times their numbers, ${counts.outputs} outputs byte for byte`,
-  );
 });

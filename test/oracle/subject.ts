@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { projectRoot } from '../support/project.ts';
+import { isFull } from '../support/tier.ts';
 import { BUILT_VERSIONS, OracleError, skipReason } from './cache.ts';
 import type { Version } from './cache.ts';
 import { etcdProgram, startEtcd, startServer } from './server.ts';
@@ -19,14 +20,13 @@ const engine = process.env['ETCDKIT_BACKEND'] ?? '';
 const engineFlags = engine === '' ? [] : [`--backend=${engine}`];
 
 /** The `skip` option for tests that share a directory with real etcd. */
-export const boltSkip: string | false =
-  isOurs && engine === 'level' && 'real etcd reads no LevelDB directory, and writes none';
+export const boltSkip: string | false = isOurs && engine === 'level' && 'needs the bolt engine';
 
-/** True if the long versions of the tests are requested. */
-export const isSoak = process.env['ETCDKIT_SOAK'] === '1';
+/** The `skip` option for tests that real etcd cannot pass in place of our server. */
+export const ownServerSkip: string | false = !isOurs && 'needs our own server';
 
-/** Reports whether a version gets the slow checks that are the same for all versions. In the gate, only 3.6 does. */
-export const isTestedInFull = (line: string): boolean => isSoak || line === '3.6';
+/** Reports whether a version gets the slow checks that are the same for all versions. Outside of `test:full`, only 3.6 does. */
+export const isTestedInFull = (line: string): boolean => isFull || line === '3.6';
 
 function version(): Version {
   if (isOurs) return '3.6';

@@ -7,6 +7,7 @@ import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { program, OracleError } from './cache.ts';
 import type { Build, Tool, Version } from './cache.ts';
+import { HANG_MS } from '../support/tier.ts';
 
 /** Result of a tool. If a signal ended it, `code` is 128 plus the signal number, as in a shell. */
 export interface ToolResult {
@@ -15,7 +16,7 @@ export interface ToolResult {
   stderr: string;
 }
 
-/** Options for running any tool. The time limit defaults to 60 s. */
+/** Options for running any tool. The time limit defaults to `HANG_MS`. */
 export interface ToolOptions {
   cwd?: string;
   env?: Readonly<Record<string, string>>;
@@ -49,7 +50,7 @@ export function runTool(
   options: ToolOptions = {},
 ): Promise<ToolResult> {
   const { file, args: leading } = program(version, tool);
-  const timeoutMs = options.timeoutMs ?? 60_000;
+  const timeoutMs = options.timeoutMs ?? HANG_MS;
   const what = `${tool} ${version} ${args.join(' ')}`;
   return new Promise((fulfil, reject) => {
     const child = spawn(file, [...leading, ...args], {

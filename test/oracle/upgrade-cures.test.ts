@@ -21,12 +21,10 @@ import {
   type StartOptions,
   succeeded,
 } from './etcd.ts';
-import { isSoak } from './subject.ts';
 import { assertReady, assertRight, type Target, verdictOn } from './upgrade-verdict.ts';
 
 const TARGETS: readonly Target[] = ['3.5', '3.6', '3.7'];
 const skip = TARGETS.map((version) => skipReason(version)).find((reason) => reason !== false) ?? false;
-const isSkippedOnce = skip === false && !isSoak ? 'only in the long run' : skip;
 
 let folder = '';
 before(() => {
@@ -102,7 +100,7 @@ describe('following a hint resolves the finding', { skip, concurrency: 3 }, () =
   });
 
   const restored = TARGETS.flatMap((from) => TARGETS.map((to) => ({ from, to })));
-  for (const { from, to } of restored.filter((one) => isSoak || one.from === '3.7')) {
+  for (const { from, to } of restored) {
     test(`a backup of ${from}, restored by the tools of ${to}`, async () => {
       const backup = fixture(`snap/snap-${from}.db`);
       const report = await verdictOn(backup, to);
@@ -136,29 +134,25 @@ async function makeCluster(t: TestContext, version: Target, name: string): Promi
   return { members: placed, servers };
 }
 
-test(
-  'skipping a minor version in a cluster makes the new member exit',
-  { skip: isSkippedOnce },
-  async (t) => {
-    const { members, servers } = await makeCluster(t, '3.5', 'skipping');
-    await servers[2]!.stop();
-    const { findings } = await verdictOn(members[2]!.dataDir, '3.7');
-    assert.deepEqual(
-      findings.filter(({ severity }) => severity === 'fatal').map(({ code }) => code),
-      ['upgrade.order'],
-    );
-    const upgraded = await startEtcd('3.7', members[2]!);
-    t.after(() => upgraded.kill());
-    await servers[1]!.stop();
-    const again = await startEtcd('3.5', members[1]!);
-    t.after(() => again.kill());
-    const end = /cannot parse invalid wire-format data/;
-    for (let i = 0; i < 100 && !end.test(upgraded.log()); i++) await delay(100);
-    assert.match(upgraded.log(), end);
-  },
-);
+test('skipping a minor version in a cluster makes the new member exit', { skip }, async (t) => {
+  const { members, servers } = await makeCluster(t, '3.5', 'skipping');
+  await servers[2]!.stop();
+  const { findings } = await verdictOn(members[2]!.dataDir, '3.7');
+  assert.deepEqual(
+    findings.filter(({ severity }) => severity === 'fatal').map(({ code }) => code),
+    ['upgrade.order'],
+  );
+  const upgraded = await startEtcd('3.7', members[2]!);
+  t.after(() => upgraded.kill());
+  await servers[1]!.stop();
+  const again = await startEtcd('3.5', members[1]!);
+  t.after(() => again.kill());
+  const end = /cannot parse invalid wire-format data/;
+  for (let i = 0; i < 100 && !end.test(upgraded.log()); i++) await delay(100);
+  assert.match(upgraded.log(), end);
+});
 
-test('no server keeps running on the directory of a removed member', { skip: isSkippedOnce }, async (t) => {
+test('no server keeps running on the directory of a removed member', { skip }, async (t) => {
   const { members, servers } = await makeCluster(t, '3.6', 'removed');
   const list = (await ask(servers[0]!, ['member', 'list'])).stdout;
   const id = /^([0-9a-f]+), started, c,/m.exec(list)![1]!;

@@ -18,7 +18,6 @@ import { HISTORY_RECIPES } from './healthy-histories.ts';
 import { SINGLE_RECIPES, databaseIn, serve, startQuick } from './healthy.ts';
 import type { Sample } from './healthy.ts';
 import { CHANGE_RECIPES } from './healthy-changes.ts';
-import { isTestedInFull } from './subject.ts';
 
 const DIRECTORIES_MIN = 100;
 const PAIRS_MIN = 12;
@@ -148,11 +147,7 @@ async function judge(sample: Sample, folder: string): Promise<string[]> {
   return problems;
 }
 
-/** Matches the slowest recipes that exist for each version. */
-const SLOW = /^(?:purged|bench|restored|members|followerAfterSnapshot) 3\.\d$/;
-
 for (const { name, versions, make } of [...SINGLE_RECIPES, ...CHANGE_RECIPES, ...HISTORY_RECIPES]) {
-  if (SLOW.test(name) && !versions.some(isTestedInFull)) continue;
   const skip = versions.map((version) => skipReason(version)).find((reason) => reason !== false) ?? false;
   test(`healthy: ${name}`, { skip }, async (t) => {
     const folder = scratch(t);
@@ -218,7 +213,7 @@ async function writeSlowly(server: EtcdServer): Promise<void> {
   }
 }
 
-for (const version of VERSIONS.filter(isTestedInFull)) {
+for (const version of VERSIONS) {
   test(
     `never reports damage in a database that etcd ${version} is writing`,
     { skip: skipReason(version) },

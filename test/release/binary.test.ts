@@ -124,7 +124,7 @@ test('hashes a large backup in a worker', (t) => {
 
 test(
   'loads the CRC addon and leaves no file of it behind',
-  { skip: process.arch !== 'x64' && 'x64 only' },
+  { skip: process.arch !== 'x64' && 'needs x64' },
   (t) => {
     const cwd = workspace(t);
     writeFileSync(

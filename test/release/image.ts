@@ -40,7 +40,7 @@ export const RELEASE_NAME = `etcdkit-${VERSION}-linux-${process.arch}`;
 /** Returns the path of a file in release/. Fails if it has not been built. */
 export function releaseFile(name: string): string {
   const path = join(projectRoot(), 'release', name);
-  assert.ok(existsSync(path), `${path} is missing: run npm run test:release`);
+  assert.ok(existsSync(path), `${path} is missing: run npm run test:full -- release`);
   return path;
 }
 

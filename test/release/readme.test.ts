@@ -12,7 +12,7 @@ import { scratch } from '../support/scratch.ts';
 import { RELEASE_NAME, releaseFile } from './image.ts';
 
 /**
- * Build commands and their results. `npm run test:release` has built these for this architecture. A second build would
+ * Build commands and their results. The runner has built these for this architecture. A second build would
  * replace the files while other tests read them.
  */
 const BUILT: Record<string, string> = {

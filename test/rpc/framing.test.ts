@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { FrameReader, framedSize, frames, MessageSizeError, wholeMessage } from '../../src/rpc/framing.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import * as fc from '../support/fast-check.ts';
 
 const messages = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 });
 

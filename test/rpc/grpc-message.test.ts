@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { decodeGrpcMessage, encodeGrpcMessage } from '../../src/rpc/grpc-message.ts';
+import * as fc from '../support/fast-check.ts';
 
 test('escapes every byte except printable ASCII', () => {
   assert.equal(encodeGrpcMessage('etcdserver: key not found'), 'etcdserver: key not found');

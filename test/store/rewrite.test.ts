@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { crc32c } from '../../src/bytes/crc32c.ts';
 import { Pacer } from '../../src/bytes/pacer.ts';
 import { MemorySource } from '../../src/bytes/source.ts';
@@ -20,6 +19,7 @@ import { boltFile, latin1, readBolt } from '../support/bolt-spec.ts';
 import { readFixture, unpacked, VERSIONS } from '../support/fixtures.ts';
 import { rewriteDatabase } from '../support/rewrite-database.ts';
 import { buildDatabase, openBytes, text } from './database-builder.ts';
+import * as fc from '../support/fast-check.ts';
 
 const pacer = new Pacer();
 

@@ -1,6 +1,6 @@
 /** Generates fast-check values for any message from its field table. */
-import * as fc from 'fast-check';
 import type { Field, Kind, Message } from '../../src/format/proto/field.ts';
+import * as fc from './fast-check.ts';
 
 const SCALARS: Record<Exclude<Kind, 'message'>, fc.Arbitrary<unknown>> = {
   uint64: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),

@@ -21,6 +21,7 @@ import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { unpacked } from './fixtures.ts';
 import { ProgramRuns } from './program-runs.ts';
+import { isFull } from './tier.ts';
 
 /** Repository root, relative to `dist/test/support`. */
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -114,7 +115,7 @@ export async function runGolden(script: string): Promise<string> {
       symlinkSync(join(ROOT, 'bin', 'etcdkit.js'), join(scratch, 'real', name));
       writeFileSync(join(scratch, 'bin', name), RELAY, { mode: 0o755 });
     }
-    const isLiteral = process.env['ETCDKIT_SOAK'] === '1' || BACKGROUND.test(script);
+    const isLiteral = isFull || BACKGROUND.test(script);
     const quick = (): string =>
       script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path)}/.' .`);
     const result = await (isLiteral
@@ -142,7 +143,7 @@ async function answerCall(scratch: string): Promise<number> {
     read('environment').map((pair) => pair.split(/=(.*)/s, 2) as [string, string]),
   );
   const runs = await (programRuns ??= startPrograms());
-  const ran = await runs.run(argv, { directory, programPath, environment, limitMs: TIME_LIMIT_MS });
+  const ran = await runs.run(argv, { directory, programPath, environment });
   for (const name of ['stdout', 'stderr'] as const) writeFileSync(join(scratch, name), ran[name]);
   return ran.exitCode;
 }

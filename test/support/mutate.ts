@@ -2,7 +2,6 @@
  * Seeded damage. An {@link Edit} is plain data, so a failing test prints one that can be pasted into a table of
  * regression cases.
  */
-import { randomInt } from 'node:crypto';
 
 const TWO_32 = 2 ** 32;
 
@@ -39,12 +38,6 @@ export class Random {
   bytes(count: number): Uint8Array {
     return Uint8Array.from({ length: count }, () => this.below(256));
   }
-}
-
-/** Returns `ETCDKIT_SEED`, or a new seed. */
-export function seedOfRun(): number {
-  const given = process.env['ETCDKIT_SEED'];
-  return given === undefined ? randomInt(TWO_32) : Number(given) >>> 0;
 }
 
 /** Returns a generator for one mutation that is independent of earlier mutations. */

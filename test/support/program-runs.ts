@@ -4,6 +4,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, truncateSync } from 'node
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Asked } from './program-child.ts';
+import { HANG_MS } from './tier.ts';
 
 const CHILD = fileURLToPath(new URL('program-child.js', import.meta.url));
 
@@ -31,23 +32,20 @@ export class ProgramRuns {
     const child = fork(CHILD, { stdio: ['ignore', ...files, 'ipc'] });
     for (const file of files) closeSync(file);
     const runs = new ProgramRuns(child, paths);
-    await runs.#answer(60_000);
+    await runs.#answer();
     return runs;
   }
 
-  /** Runs one command. Kills the process and fails if it takes longer than `limitMs`. */
-  async run(
-    argv: readonly string[],
-    { limitMs = 10_000, ...where }: Omit<Asked, 'argv'> & { limitMs?: number } = {},
-  ): Promise<ProgramRun> {
+  /** Runs one command. Kills the process and fails if it hangs. */
+  async run(argv: readonly string[], where: Omit<Asked, 'argv'> = {}): Promise<ProgramRun> {
     for (const path of this.#paths) truncateSync(path);
     this.#child.send({ argv, ...where } satisfies Asked);
-    const { exitCode, tookMs } = (await this.#answer(limitMs)) as Pick<ProgramRun, 'exitCode' | 'tookMs'>;
+    const { exitCode, tookMs } = (await this.#answer()) as Pick<ProgramRun, 'exitCode' | 'tookMs'>;
     const [stdout, stderr] = this.#paths;
     return { exitCode, tookMs, stdout: readFileSync(stdout), stderr: readFileSync(stderr, 'utf8') };
   }
 
-  #answer(limitMs: number): Promise<unknown> {
+  #answer(): Promise<unknown> {
     const child = this.#child;
     return new Promise((resolve, reject) => {
       const fail = (why: string): void => {
@@ -55,7 +53,7 @@ export class ProgramRuns {
         child.kill('SIGKILL');
         reject(new Error(`${why}\n${readFileSync(this.#paths[1], 'utf8')}`));
       };
-      const timer = setTimeout(() => fail(`no answer after ${limitMs} ms`), limitMs);
+      const timer = setTimeout(() => fail(`no answer after ${HANG_MS} ms`), HANG_MS);
       const ended = (code: number | null): void => fail(`the program ended with ${code}`);
       const answered = (message: unknown): void => {
         settle();

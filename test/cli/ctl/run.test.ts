@@ -22,7 +22,6 @@ async function run(
   const { exitCode, stdout, stderr } = await runs.run(line.split(' '), {
     ...options,
     variables,
-    limitMs: 60_000,
   });
   return { exitCode, stdout: stdout.toString('latin1'), stderr };
 }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { escapeText } from '../../../src/bytes/go-text.ts';
 import { GoQuoter, hexText, shownText, visibleText } from '../../../src/cli/print/go-text.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { IncomingBackup } from '../../../src/format/backup/incoming.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const DATABASE = Buffer.alloc(1024, 'database');
 const DIGEST = createHash('sha256').update(DATABASE).digest();

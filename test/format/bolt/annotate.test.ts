@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import * as fc from 'fast-check';
 import { MemorySource } from '../../../src/bytes/source.ts';
 import { annotatePage } from '../../../src/format/bolt/annotate.ts';
 import type { Note } from '../../../src/format/proto/annotate.ts';
@@ -9,6 +8,7 @@ import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { Page } from '../../../src/format/bolt/page.ts';
 import { RawPages } from '../../../src/format/bolt/raw-pages.ts';
 import { readFixture, VERSIONS } from '../../support/fixtures.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const SOUND = [
   ...VERSIONS.map((version) => readFixture(`snap/snap-${version}.db`)),

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CLAIM, ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
 import { FreePages } from '../../../src/format/bolt/free-pages.ts';
-import { Random, seedOfRun } from '../../support/mutate.ts';
+import { Random } from '../../support/mutate.ts';
+import { SEED } from '../../support/tier.ts';
 
 function freePages(used: number[], highWaterMark: number): FreePages {
   const claims = new ReachablePages(highWaterMark);
@@ -48,7 +49,7 @@ test('does not allocate pages between the end of the file and the high-water mar
 });
 
 test('never allocates a page twice', (t) => {
-  const seed = seedOfRun();
+  const seed = SEED;
   t.diagnostic(`seed ${seed}`);
   const random = new Random(seed);
   const free = freePages([], 50);

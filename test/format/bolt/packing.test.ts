@@ -2,9 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BulkWriter } from '../../../src/format/bolt/bulk.ts';
 import { packedFileSize, PackedTree, PACKINGS } from '../../../src/format/bolt/packing.ts';
-import { Random, seedOfRun } from '../../support/mutate.ts';
-
-const SEED = seedOfRun();
+import { Random } from '../../support/mutate.ts';
+import { SEED } from '../../support/tier.ts';
 
 /** Generates rows that are mostly short and sometimes longer than a page. May return no rows. */
 function rowsOf(random: Random): Array<[key: Uint8Array, value: Uint8Array]> {

@@ -7,8 +7,9 @@ import { openFile } from '../../../src/bytes/source.ts';
 import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
 import { BoltEditor } from '../../../src/format/bolt/tx.ts';
 import { boltFile, type BoltReading, latin1, readBolt } from '../../support/bolt-spec.ts';
-import { Random, seedOfRun } from '../../support/mutate.ts';
+import { Random } from '../../support/mutate.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SEED } from '../../support/tier.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 
@@ -121,7 +122,7 @@ for (const { pageSize, commits, batch, valueMax } of [
   { pageSize: 65536, commits: 12, batch: 1000, valueMax: 2000 },
 ]) {
   test(`applies random batches, page size ${pageSize}, values up to ${valueMax}`, async (t) => {
-    const seed = seedOfRun();
+    const seed = SEED;
     t.diagnostic(`seed ${seed}`);
     const random = new Random(seed);
     const path = join(scratch(t), 'db');

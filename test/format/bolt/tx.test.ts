@@ -8,8 +8,9 @@ import { ToolError } from '../../../src/errors.ts';
 import { BoltEditor, editBolt } from '../../../src/format/bolt/tx.ts';
 import { boltFile, type BoltFileSpec, type BoltReading, latin1, readBolt } from '../../support/bolt-spec.ts';
 import { fixture, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
-import { Random, seedOfRun } from '../../support/mutate.ts';
+import { Random } from '../../support/mutate.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SEED } from '../../support/tier.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
@@ -285,7 +286,7 @@ async function change(disk: Disk, path: string, random: Random, isAppendOnly = f
 }
 
 test('a crash after any operation leaves the old state or the new one', async (t) => {
-  const seed = seedOfRun();
+  const seed = SEED;
   t.diagnostic(`seed ${seed}`);
   const random = new Random(seed);
   const path = newFile(t, boltFile(EMPTY));
@@ -338,7 +339,7 @@ test('a meta page torn at any byte leaves the old state or the new one', async (
 });
 
 test('a kill before the last sync, an edit and a power failure leave one of the three states', async (t) => {
-  const seed = seedOfRun();
+  const seed = SEED;
   t.diagnostic(`seed ${seed}`);
   const random = new Random(seed);
   const path = newFile(t, boltFile(EMPTY));

@@ -12,7 +12,8 @@ import {
   kubernetesVectors,
   storedValues,
 } from '../../support/kubernetes.ts';
-import { randomFor, seedOfRun } from '../../support/mutate.ts';
+import { randomFor } from '../../support/mutate.ts';
+import { SEED } from '../../support/tier.ts';
 
 const VECTORS = kubernetesVectors();
 
@@ -149,7 +150,7 @@ test('preserves JSON integers above 2^53', () => {
 });
 
 test('never throws on damaged bytes', () => {
-  const seed = seedOfRun();
+  const seed = SEED;
   for (let round = 0; round < 3000; round++) {
     const random = randomFor(seed, round);
     const value = Uint8Array.from(random.pick(VECTORS).value);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import * as fc from 'fast-check';
 import { compress, compressedSizeMax } from '../../../src/format/level/compress.ts';
 import { SnappyDecoder } from '../../../src/format/level/snappy.ts';
+import * as fc from '../../support/fast-check.ts';
 
 function roundTrip(bytes: Uint8Array): number {
   const into = new Uint8Array(compressedSizeMax(bytes.length));

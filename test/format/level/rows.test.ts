@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import * as fc from 'fast-check';
 import { compareBytes } from '../../../src/bytes/order.ts';
 import { bucketRange, decodeLevelRow, encodeBucket, encodeRow } from '../../../src/format/level/rows.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const bucket = fc.string({ unit: fc.constantFrom('a', 'b', '_', 'ÿ', '\u0001'), minLength: 1, maxLength: 4 });
 const key = fc.uint8Array({ minLength: 1, maxLength: 4 });

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import * as fc from 'fast-check';
 import { Writer } from '../../../src/bytes/writer.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { SnappyDecoder } from '../../../src/format/level/snappy.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const decode = (bytes: Uint8Array): Buffer => {
   const decoder = new SnappyDecoder();

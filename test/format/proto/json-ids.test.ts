@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { CorruptError } from '../../../src/errors.ts';
 import { type JsonValue, parseJson, stringifyJson } from '../../../src/format/proto/json-ids.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const plain = (value: JsonValue): unknown => JSON.parse(stringifyJson(value));
 

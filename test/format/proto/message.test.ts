@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
 import * as authRequests from '../../../src/format/proto/auth-requests.ts';
 import * as authpb from '../../../src/format/proto/authpb.ts';
@@ -33,6 +32,7 @@ import * as snappb from '../../../src/format/proto/snappb.ts';
 import * as v2pb from '../../../src/format/proto/v2pb.ts';
 import * as walpb from '../../../src/format/proto/walpb.ts';
 import { arbitraryMessage } from '../../support/arbitrary-message.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const TABLES: Record<string, object> = {
   raftpb,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { CorruptError } from '../../../src/errors.ts';
 import { entry } from '../../../src/format/proto/raftpb.ts';
 import { quickEntry } from '../../../src/format/wal/entry.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const known = ({ type, term, index, data }: ReturnType<typeof entry.decode>): object => ({
   type,

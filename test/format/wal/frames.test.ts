@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { Writer } from '../../../src/bytes/writer.ts';
 import type { Zeros } from '../../../src/format/proto/field.ts';
 import { metadata } from '../../../src/format/proto/memberpb.ts';
@@ -9,6 +8,7 @@ import { walSnapshot } from '../../../src/format/proto/walpb.ts';
 import { type EntryInput, FrameBuffer } from '../../../src/format/wal/frames.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const ENTRY: fc.Arbitrary<EntryInput> = fc.record(
   {

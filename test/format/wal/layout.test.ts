@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { decodeFrame, encodeFrame, paddingOf } from '../../../src/format/wal/layout.ts';
+import * as fc from '../../support/fast-check.ts';
 
 test('round-trips a length word', () => {
   fc.assert(

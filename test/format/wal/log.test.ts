@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import * as fc from 'fast-check';
 import { MemorySource } from '../../../src/bytes/source.ts';
 import { Writer } from '../../../src/bytes/writer.ts';
 import { CorruptError, type ErrorCode, type Finding } from '../../../src/errors.ts';
@@ -16,6 +15,7 @@ import { chooseSegments } from '../../../src/format/wal/name.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
 import { memberDir, readFixture, unpacked } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
+import * as fc from '../../support/fast-check.ts';
 
 type Part =
   | ['meta', bigint, bigint]

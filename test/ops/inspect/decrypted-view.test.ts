@@ -22,7 +22,7 @@ test('decrypts for k8s, kv history and diff, and never prints a key', async (t) 
   const run = async (command: string[], text: string): Promise<string> => {
     writeFileSync(config, text);
     const argv = [...command, '--encryption-config', config, '--log-level', 'debug'];
-    const { stdout, stderr } = await runs.run(argv, { limitMs: 60_000 });
+    const { stdout, stderr } = await runs.run(argv);
     const output = stdout.toString() + stderr;
     for (const part of [SECRET.slice(4, 16), 'fixture-only', 'unexpected'])
       assert.ok(!output.includes(part), output);

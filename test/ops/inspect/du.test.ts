@@ -19,12 +19,12 @@ import { databaseBases } from '../../fuzz/bases.ts';
 import { generateDatabase } from '../../fuzz/generated-database.ts';
 import { buildDatabase, bump, deletion, put } from '../../store/database-builder.ts';
 import { fixture, VERSIONS } from '../../support/fixtures.ts';
-import { damage, describeEdit, Random, randomFor, seedOfRun } from '../../support/mutate.ts';
+import { damage, describeEdit, Random, randomFor } from '../../support/mutate.ts';
 import { rewriteDatabase } from '../../support/rewrite-database.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SEED } from '../../support/tier.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
-const SEED = seedOfRun();
 const context = plainContext();
 const folder = scratch({ after });
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { CorruptError } from '../../../src/errors.ts';
 import type { Field, Message } from '../../../src/format/proto/field.ts';
 import { compare, putRequest, rangeRequest, txnRequest } from '../../../src/format/proto/rpcpb.ts';
@@ -10,6 +9,7 @@ import { messageFromJson } from '../../../src/server/gateway/from-json.ts';
 import { jsonNamesOf } from '../../../src/format/proto/json-names.ts';
 import { ROUTES } from '../../../src/server/gateway/routes.ts';
 import { jsonOf } from '../../../src/format/proto/to-json.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const decode = <V>(of: Message<V>, json: string): V => of.decode(messageFromJson(of, Buffer.from(json)));
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { JsonCutter } from '../../../src/server/gateway/json-cutter.ts';
+import * as fc from '../../support/fast-check.ts';
 
 /** Returns the JSON values in `bytes`, fed in chunks of `pieceSize`. */
 function cut(bytes: Uint8Array, pieceSize: number, sizeMax = 1 << 20): string[] {

@@ -1,7 +1,6 @@
 /** Tests validation of KV requests. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import {
   deleteRangeRequest,
   putRequest,
@@ -13,6 +12,7 @@ import {
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from '../../../src/server/services/kv-checks.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const refusal = (text: string): { status: number; message: string } => ({

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER, SORT_TARGET } from '../../../src/format/proto/rpcpb.ts';
@@ -8,6 +7,7 @@ import { answerRange } from '../../../src/store/apply/range.ts';
 import { text } from '../database-builder.ts';
 import { bytesOf, type NaiveRecord } from '../naive-store.ts';
 import { TwinStore } from '../twin-store.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const requestOf = (input: MessageInit<RangeRequest>): RangeRequest =>
   rangeRequest.decode(rangeRequest.encode(input));

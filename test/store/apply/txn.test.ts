@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import {
   type DeleteRangeResponse,
@@ -18,6 +17,7 @@ import {
 import { text } from '../database-builder.ts';
 import { bytesOf, NaiveStore } from '../naive-store.ts';
 import { grant, put, remove, type Request, StateMachine } from './state-machine.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const op = (key: string, value = 'v'): object => ({ requestPut: { key: text(key), value: text(value) } });
 

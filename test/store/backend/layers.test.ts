@@ -1,10 +1,10 @@
 /** Compares `Layers` with a plain map. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { Layers } from '../../../src/store/backend/layers.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const NOTHING: BackendView = { get: () => undefined, scan: () => [] };
 const bytes = (text: string): Uint8Array => Buffer.from(text);

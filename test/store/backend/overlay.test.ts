@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { Pacer } from '../../../src/bytes/pacer.ts';
 import { MemorySource } from '../../../src/bytes/source.ts';
 import type { BackendView } from '../../../src/store/backend/backend.ts';
@@ -9,6 +8,7 @@ import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { latin1, readBolt } from '../../support/bolt-spec.ts';
 import { rewriteDatabase } from '../../support/rewrite-database.ts';
 import { buildDatabase, openBytes, type Pair, text } from '../database-builder.ts';
+import * as fc from '../../support/fast-check.ts';
 
 type Rows = Map<string, string>;
 type Row = [key: string, value: string];

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import type { WatchOptions } from '../../../src/store/mvcc/watch.ts';
 import { ALL, Client, wanted, WatchedHub } from './watch-support.ts';
 import type { HistoryEvent, Step } from './watched-store.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const KEYS = ['a', 'ab', 'b', 'c\xff', 'd'];
 const SUBSCRIBERS = 3;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { DroppedRevisions } from '../../../src/store/mvcc/dropped-revisions.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import * as fc from '../../support/fast-check.ts';
 
 interface Revision {
   main: number;

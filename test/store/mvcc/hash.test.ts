@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { crc32c } from '../../../src/bytes/crc32c.ts';
 import { realDisk } from '../../../src/bytes/disk.ts';
 import { Pacer } from '../../../src/bytes/pacer.ts';
@@ -25,6 +24,7 @@ import {
   text,
 } from '../database-builder.ts';
 import { histories, type History, type HistoryRecord, play } from './histories.ts';
+import * as fc from '../../support/fast-check.ts';
 
 async function hashAt({ source }: BoltFile, revision: number): Promise<RevisionHash> {
   return hashKv(new BoltFile(source), { revision, pacer: new Pacer() });

@@ -6,6 +6,10 @@ import { crc32c } from '../../../src/bytes/crc32c.ts';
 import type { BackendView, Pair } from '../../../src/store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../../src/store/mvcc/key-directory.ts';
 import { bump, deletion, put } from '../database-builder.ts';
+import { Random } from '../../support/mutate.ts';
+import { SEED } from '../../support/tier.ts';
+
+const random = new Random(SEED);
 
 function viewOf(rows: readonly (readonly [Uint8Array, Uint8Array])[]): BackendView {
   return {
@@ -26,7 +30,7 @@ function history(count: number): {
   const rows: (readonly [Uint8Array, Uint8Array])[] = [];
   const expected = new Map<string, KeyEntry>();
   for (let main = 2; main < count + 2; main++) {
-    const number = Math.floor(Math.random() * 300);
+    const number = random.below(300);
     const key = number % 7 === 0 ? `k${number}`.padEnd(200 + number, '\xff') : `k${number}`;
     const before = expected.get(key);
     const isDeletion = before !== undefined && !before.isDeleted && main % 5 === 0;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { KeyArena } from '../../../src/store/mvcc/key-arena.ts';
 import { sortKeys } from '../../../src/store/mvcc/key-order.ts';
 import { text } from '../database-builder.ts';
+import * as fc from '../../support/fast-check.ts';
 
 function sorted(names: readonly string[]): string[] {
   const arena = new KeyArena();

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { CorruptError } from '../../../src/errors.ts';
 import { type KeyValue, keyValue } from '../../../src/format/proto/mvccpb.ts';
 import {
@@ -11,6 +10,7 @@ import {
   viewKeyValue,
   withoutValue,
 } from '../../../src/store/mvcc/key-value.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const bytes = (max: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ maxLength: max });
 const revision = fc.oneof(fc.nat(300), fc.maxSafeNat());

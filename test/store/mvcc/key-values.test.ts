@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { Pacer } from '../../../src/bytes/pacer.ts';
 import { MemorySource } from '../../../src/bytes/source.ts';
 import { CorruptError } from '../../../src/errors.ts';
@@ -12,6 +11,7 @@ import { decodeMark } from '../../../src/store/mvcc/marks.ts';
 import { latin1 } from '../../support/bolt-spec.ts';
 import { buildDatabase, bump, compactedAt, deletion, type Pair, put, text } from '../database-builder.ts';
 import { histories, type History, play, type Step } from './histories.ts';
+import * as fc from '../../support/fast-check.ts';
 
 type Rows = Array<[key: string, value: string]>;
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { encodeRevision, RecordView } from '../../../src/store/mvcc/record.ts';
+import * as fc from '../../support/fast-check.ts';
 
 const hex = (text: string): Uint8Array => Buffer.from(text.replaceAll(' ', ''), 'hex');
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { WatcherIndex, type WatchRange } from '../../../src/store/mvcc/watcher-index.ts';
+import * as fc from '../../support/fast-check.ts';
 
 interface Named {
   range: WatchRange;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { CorruptError } from '../../../src/errors.ts';
 import { encodeIndex, indexOf, readRows } from '../../../src/store/schema/rows.ts';
 import { buildDatabase, openBytes, type Pair, text } from '../database-builder.ts';
+import * as fc from '../../support/fast-check.ts';
 
 test('reads rows in order across pages, each with its file offset', () => {
   const users = Array.from({ length: 300 }, (_, i): Pair => [

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import { crc32c } from '../../../../src/bytes/crc32c.ts';
 import { Pacer } from '../../../../src/bytes/pacer.ts';
 import { MemorySource, type Source } from '../../../../src/bytes/source.ts';
@@ -10,6 +9,7 @@ import type { RecordChange, RecordRange } from '../../../../src/ops/inspect/comp
 import { hashKv } from '../../../../src/store/mvcc/hash.ts';
 import { buildDatabase, compactedAt, deletion, type Pair, put } from '../../../store/database-builder.ts';
 import { histories, type HistoryRecord, play, type Played } from '../../../store/mvcc/histories.ts';
+import * as fc from '../../../support/fast-check.ts';
 
 const pacer = new Pacer();
 

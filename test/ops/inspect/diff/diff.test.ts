@@ -16,7 +16,9 @@ import { buildDatabase, compactedAt, deletion, put } from '../../../store/databa
 import { readDatabaseRows } from '../../../support/database-rows.ts';
 import { readFixture } from '../../../support/fixtures.ts';
 import { expectedKeys, kubernetesDatabase } from '../../../support/kubernetes.ts';
+import { Random } from '../../../support/mutate.ts';
 import { scratch } from '../../../support/scratch.ts';
+import { SEED } from '../../../support/tier.ts';
 import { unchanged } from '../../../support/unchanged.ts';
 
 const folder = scratch({ after });
@@ -107,7 +109,8 @@ describe('any two revisions', () => {
   test('differ as a reference model predicts, in one file and in two', async () => {
     const copy = join(folder, 'copy.db');
     copyFileSync(path, copy);
-    const anyRevision = (): number => 182 + Math.floor(Math.random() * 181);
+    const random = new Random(SEED);
+    const anyRevision = (): number => 182 + random.below(181);
     for (let round = 0; round < 12; round++) {
       const [from, to] = [anyRevision(), anyRevision()];
       const [old, now] = [stateAt(from), stateAt(to)];

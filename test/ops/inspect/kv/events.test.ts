@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import * as fc from 'fast-check';
 import type { Finding } from '../../../../src/errors.ts';
 import { event as eventMessage, type KeyValue } from '../../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
@@ -13,6 +12,7 @@ import { scratch } from '../../../support/scratch.ts';
 import { text } from '../../../store/database-builder.ts';
 import { TwinStore } from '../../../store/twin-store.ts';
 import { fileOf, textOf } from './histories.ts';
+import * as fc from '../../../support/fast-check.ts';
 
 const folder = scratch({ after });
 const EVERYTHING = { range: {}, from: undefined, to: undefined, walDir: undefined };

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
-import * as fc from 'fast-check';
 import type { MessageInit } from '../../../../src/format/proto/field.ts';
 import { keyValue } from '../../../../src/format/proto/mvccpb.ts';
 import {
@@ -17,6 +16,7 @@ import { scratch } from '../../../support/scratch.ts';
 import { text } from '../../../store/database-builder.ts';
 import { TwinStore } from '../../../store/twin-store.ts';
 import { fileOf, textOf } from './histories.ts';
+import * as fc from '../../../support/fast-check.ts';
 
 const folder = scratch({ after });
 const ALL = { key: text('\0'), rangeEnd: text('\0') };

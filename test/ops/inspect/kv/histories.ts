@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import type { ShownKey } from '../../../../src/ops/inspect/kv/shown-key.ts';
 import { buildDatabase, compactedAt, leaseRow, type Pair } from '../../../store/database-builder.ts';
 import type { TwinStore } from '../../../store/twin-store.ts';
+import { randomUUID } from 'node:crypto';
 
 /** Writes the store to a file in `folder` and returns its path. */
 export function fileOf(twins: TwinStore, folder: string): string {
-  const path = join(folder, `${twins.keys.revision}-${Math.random()}.db`);
+  const path = join(folder, `${twins.keys.revision}-${randomUUID()}.db`);
   const records = [...twins.backend.scan('key')].map(({ key, value }): Pair => [key, value]);
   const [scheduled, finished] = twins.marks();
   const marks = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import type { JsonValue } from '../../../../src/format/proto/json-ids.ts';
 import { diffTrees, type TreeChange } from '../../../../src/ops/inspect/value-diff/trees.ts';
+import * as fc from '../../../support/fast-check.ts';
 
 const diff = (before: JsonValue, after: JsonValue): TreeChange[] => [...diffTrees(before, after)];
 

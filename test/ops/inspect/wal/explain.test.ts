@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { dumpRecords } from '../../../../src/ops/inspect/wal/dump.ts';
 import { explainOffset } from '../../../../src/ops/inspect/wal/explain.ts';
 import { memberOf, SEGMENT_0 } from '../../../check/directories.ts';
 import { scratch } from '../../../support/scratch.ts';
+import * as fc from '../../../support/fast-check.ts';
 
 const USED = 12_288;
 const path = join(memberOf('3.6'), 'wal', SEGMENT_0);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { EntriesInForce } from '../../../../src/ops/inspect/wal/in-force.ts';
+import * as fc from '../../../support/fast-check.ts';
 
 /** Reference implementation: reports for each entry whether it is in force. */
 function survivors(indexes: readonly number[]): boolean[] {
