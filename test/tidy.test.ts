@@ -182,6 +182,7 @@ test('every test mirrors a source file or is in a test-only folder', () => {
     'hostile/',
     'release/',
     'bench/',
+    'runner/',
     'support/',
     'tidy.test.ts',
     'package/',
@@ -265,6 +266,7 @@ test('source files, test titles, test comments and docs use no banned word', () 
     'README.md',
     'CONTRIBUTING.md',
     'CHANGELOG.md',
+    'SECURITY.md',
     ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.includes('.'))
       .map((name) => `docs/${name}`),
@@ -293,4 +295,20 @@ test('exported names are unique, except for the verbs of commands', () => {
     }
   }
   assertNone(problems);
+});
+
+/** Sources of differences between runs, and their replacements. */
+const UNSEEDED: ReadonlyArray<readonly [RegExp, string]> = [
+  [/\bMath\.random\b|\brandomInt\b/, 'use Random of support/mutate.ts with SEED'],
+  [/from 'fast-check'/, 'import support/fast-check.ts'],
+  [/env(?:\.|\[')ETCDKIT_SEED/, 'import SEED from support/tier.ts'],
+];
+
+test('every generator in a test uses the seed of the run', () => {
+  const owners = /^(?:bench\/|runner\/|tidy\.test\.ts$|support\/(?:fast-check|tier)\.ts$)/;
+  assertNone(
+    TESTS.filter(({ path }) => !owners.test(path)).flatMap(({ path, text }) =>
+      UNSEEDED.filter(([pattern]) => pattern.test(text)).map(([, advice]) => `${path}: ${advice}`),
+    ),
+  );
 });

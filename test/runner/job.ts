@@ -1,0 +1,128 @@
+/** Runs one job, which is a command or a set of test files, and decides whether it passed. */
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { runProcess } from './process.ts';
+import { EVENT_MARK, type RunnerEvent, type TestResult } from './reporter.ts';
+import { isSkipAllowed } from './skips.ts';
+
+const REPORTER = new URL('reporter.js', import.meta.url).href;
+const OUTPUT_LINES_MAX = 60;
+
+export interface Job {
+  name: string;
+  /** The program and its arguments. For test files, the program is Node and the arguments are added. */
+  command: readonly string[];
+  /** Absolute paths of the compiled test files that share the process. */
+  files?: readonly string[];
+  env?: Readonly<Record<string, string>>;
+  /** Names of the jobs that must pass first. They stand earlier in the queue. */
+  needs?: readonly string[];
+  /** True for tests beside real etcd, whose elections and timeouts depend on the machine's load. */
+  canRetry?: boolean;
+}
+
+export interface JobSettings {
+  /** Directory in which each job gets its own TMPDIR. */
+  temporary: string;
+  env: NodeJS.ProcessEnv;
+  silenceMsMax: number;
+  signal: AbortSignal;
+  print: (text: string) => void;
+}
+
+export interface JobResult {
+  passedCount: number;
+  /** The reason of each allowed skip. */
+  skips: string[];
+  /** One line for each failure. The job passed if there is none. */
+  failures: string[];
+  cpuSeconds: number;
+}
+
+const indent = (text: string): string => text.replaceAll(/^/gm, '    ');
+const sourceOf = (file: string): string => relative('dist', file).replace(/\.js$/, '.ts');
+
+/** Runs the job once. Prints each failure as it occurs, because a failed test may keep its process alive. */
+export async function runJob(job: Job, settings: JobSettings): Promise<JobResult> {
+  const folder = mkdtempSync(join(settings.temporary, 'job-'));
+  const env = { ...settings.env, ...job.env, TMPDIR: join(folder, 'tmp') };
+  mkdirSync(env.TMPDIR);
+  // Some tests run the program as another user.
+  chmodSync(folder, 0o755);
+  chmodSync(env.TMPDIR, 0o1777);
+
+  const results = new Results(job, env, settings.print);
+  const command = [...job.command, ...testArguments(job, folder)];
+  const onLine = (line: string): void => results.addLine(line);
+  const { failure, cpuSeconds } = await runProcess(command, { ...settings, env, onLine });
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  return { ...results.finish(failure), cpuSeconds };
+}
+
+function testArguments({ files }: Job, folder: string): string[] {
+  if (!files) return [];
+  const entry = join(folder, 'entry.mjs');
+  writeFileSync(entry, files.map((file) => `import '${pathToFileURL(file).href}';\n`).join(''));
+  return [`--test-reporter=${REPORTER}`, entry];
+}
+
+/** The results of one process, collected from its output. */
+class Results {
+  readonly #job: Job;
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #print: (text: string) => void;
+  readonly #result: Omit<JobResult, 'cpuSeconds'> = { passedCount: 0, skips: [], failures: [] };
+  readonly #filesWithoutTest: Set<string | undefined>;
+  readonly #output: string[] = [];
+  #lastTest: string | undefined;
+  #isFinished = false;
+
+  constructor(job: Job, env: NodeJS.ProcessEnv, print: (text: string) => void) {
+    this.#job = job;
+    this.#env = env;
+    this.#print = print;
+    this.#filesWithoutTest = new Set(job.files);
+  }
+
+  addLine(line: string): void {
+    const at = line.lastIndexOf(`${EVENT_MARK}{"type":`);
+    const output = at < 0 ? line : line.slice(0, at);
+    if (output !== '') this.#output.push(output);
+    if (this.#output.length > OUTPUT_LINES_MAX) this.#output.shift();
+    if (at < 0) return;
+    const event = JSON.parse(line.slice(at + EVENT_MARK.length)) as RunnerEvent;
+    if (event.type === 'started') this.#lastTest = event.name;
+    else if (event.type === 'finished') this.#isFinished = true;
+    else this.#addTest(event);
+  }
+
+  #addTest({ type, name, file, detail }: TestResult): void {
+    this.#filesWithoutTest.delete(file);
+    const title = file ? `${name} (${sourceOf(file)})` : name;
+    if (type === 'passed') this.#result.passedCount++;
+    else if (type === 'failed') this.#fail(title, detail);
+    else if (isSkipAllowed(detail, this.#env)) this.#result.skips.push(detail);
+    else this.#fail(title, `skipped for a reason that test/runner/skips.ts does not allow: ${detail}`);
+  }
+
+  #fail(what: string, detail?: string): void {
+    const line = `${this.#job.name}: ${what}`;
+    this.#result.failures.push(line);
+    this.#print(detail ? `✖ ${line}\n${indent(detail)}` : `✖ ${line}`);
+  }
+
+  /** Adds the failures of the process itself. `exitFailure` describes an exit with a code other than 0. */
+  finish(exitFailure: string | undefined): Omit<JobResult, 'cpuSeconds'> {
+    const { failures } = this.#result;
+    if (this.#job.files && !this.#isFinished) {
+      const when = this.#lastTest ? `; the last test that started is "${this.#lastTest}"` : '';
+      this.#fail(`${exitFailure ?? 'exited before its last test'}${when}`);
+    } else if (failures.length === 0 && exitFailure) this.#fail(exitFailure);
+    else for (const file of this.#filesWithoutTest) this.#fail(`no test ran in ${sourceOf(file!)}`);
+
+    if (failures.length > 0 && this.#output.length > 0)
+      this.#print(`  the output of ${this.#job.name} ends:\n${indent(this.#output.join('\n'))}`);
+    return this.#result;
+  }
+}

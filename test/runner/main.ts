@@ -1,0 +1,186 @@
+/** The command line of the test runner. Its last line of output is `N passed, N failed, N skipped`. */
+import { randomInt } from 'node:crypto';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { HANG_MS, SEED } from '../support/tier.ts';
+import type { Job } from './job.ts';
+import { areaNames, planJobs, type Runtime } from './plan.ts';
+import { parseCpuSeconds } from './process.ts';
+import { type QueueResult, type QueueSettings, runQueue } from './queue.ts';
+import { type Tier, TIERS } from './tiers.ts';
+
+const MEMORY_DISK = '/dev/shm';
+const MEMORY_DISK_BYTES_MIN = 8 * 2 ** 30;
+/** Delay that lets a test report its own hang first, since it knows the step. */
+const HANG_MARGIN_MS = 30_000;
+/**
+ * Variables of the caller that would change the output of the program. Extra certificates also double the startup time
+ * of every Node process.
+ */
+const IGNORED_VARIABLE =
+  /^(?:ETCD(?:CTL|UTL)?_|ETCDKIT_COMPAT$|(?:FORCE|NO)_COLOR$|COLUMNS$|BASH_ENV$|NODE_EXTRA_CA_CERTS$)/;
+
+interface Request {
+  tier: Tier;
+  jobs: Job[];
+  minutes: number | undefined;
+}
+
+/** One pass over the queue. */
+interface Pass {
+  seed: number;
+  results: QueueResult[];
+}
+
+const print = (text: string): void => void process.stdout.write(`${text}\n`);
+
+/** Runs a tier and returns the exit code. `buildTimes` is the output of the shell's `times` after the build. */
+export async function main(
+  argv: string[],
+  { buildTimes, runtimes }: { buildTimes: string; runtimes: readonly Runtime[] },
+): Promise<number> {
+  let request: Request;
+  try {
+    request = parseRequest(argv, runtimes);
+  } catch (error) {
+    process.stderr.write(`${(error as Error).message}\n${usage(runtimes)}`);
+    return 2;
+  }
+  const interruption = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(name, () => interruption.abort());
+  process.stdout.on('error', () => interruption.abort());
+  const temporary = makeTemporary();
+  try {
+    const passes = await runPasses(request, temporary, interruption.signal);
+    const isPassed = summarize(request, passes, parseCpuSeconds(buildTimes), interruption.signal.aborted);
+    return isPassed ? 0 : 1;
+  } finally {
+    interruption.abort();
+    rmSync(temporary, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
+function usage(runtimes: readonly Runtime[]): string {
+  return [
+    'usage: npm test [-- AREA…]',
+    '       .ci/run [AREA…]',
+    '       npm run test:full [-- AREA… --minutes N]',
+    "AREA is a part of a test file's path, or one of these:",
+    `  ${areaNames(runtimes).join(' ')}\n`,
+  ].join('\n');
+}
+
+function parseRequest(args: string[], runtimes: readonly Runtime[]): Request {
+  const options = { minutes: { type: 'string' } } as const;
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+  const [tierName = '', ...words] = positionals;
+  if (!Object.hasOwn(TIERS, tierName)) throw new Error(`"${tierName}" is not a tier`);
+  const tier = tierName as Tier;
+  // Without `--`, npm takes the flag for itself.
+  if (process.env['npm_config_minutes'] !== undefined) throw new Error('npm needs -- before --minutes');
+  const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
+  if (minutes !== undefined && tier !== 'full') throw new Error('--minutes is a flag of test:full');
+  if (minutes !== undefined && !(minutes > 0)) throw new Error('--minutes needs a number above 0');
+  const jobs = planJobs(tier, words, runtimes);
+  const unmatched = words.filter((word) => planJobs(tier, [word], runtimes).length === 0);
+  if (jobs.length === 0 || unmatched.length > 0) {
+    const selection = (unmatched.length > 0 ? unmatched : words).join(' ');
+    throw new Error(`no test of "${TIERS[tier].command}" matches ${selection}`);
+  }
+  return { tier, jobs, minutes };
+}
+
+/** Tests create, sync and delete millions of files, so they use memory unless TMPDIR is set. */
+function makeTemporary(): string {
+  const isInMemory = process.env['TMPDIR'] === undefined && hasMemoryDisk();
+  const path = mkdtempSync(join(isInMemory ? MEMORY_DISK : tmpdir(), 'etcdkit-'));
+  chmodSync(path, 0o755);
+  return path;
+}
+
+/** Returns whether a large memory file system is mounted and allows running the scripts that tests write. */
+function hasMemoryDisk(): boolean {
+  if (!existsSync(MEMORY_DISK)) return false;
+  const mounts = readFileSync('/proc/mounts', 'utf8').split('\n');
+  const mount = mounts.findLast((line) => line.includes(` ${MEMORY_DISK} `));
+  const { bavail, bsize } = statfsSync(MEMORY_DISK);
+  return mount?.includes('noexec') === false && bavail * bsize >= MEMORY_DISK_BYTES_MIN;
+}
+
+/** Runs the queue once, or with a new seed each time until the minutes are over. */
+async function runPasses(
+  { tier, jobs, minutes }: Request,
+  temporary: string,
+  signal: AbortSignal,
+): Promise<Pass[]> {
+  const endMs = performance.now() + (minutes ?? Infinity) * 60_000;
+  const isOver = (): boolean => signal.aborted || performance.now() > endMs;
+  const inherited = Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLE.test(name));
+  const env: NodeJS.ProcessEnv = {
+    ...Object.fromEntries(inherited),
+    ETCDKIT_FULL: tier === 'full' ? '1' : '',
+    ETCDKIT_MINUTES: String(minutes ?? 0),
+  };
+  // `support/fixtures.ts` shares unpacked archives between processes. It needs GNU cp.
+  if (process.platform === 'linux') env['ETCDKIT_TEST_CACHE'] = mkdtempSync(join(temporary, 'unpacked-'));
+  // Many tests wait for a timer or a server, so it takes one more process to keep the cores busy.
+  const concurrency = Math.min(availableParallelism() + 1, 8);
+  const silenceMsMax = HANG_MS + HANG_MARGIN_MS;
+  const settings: QueueSettings = { temporary, env, concurrency, silenceMsMax, signal, isOver, print };
+
+  const passes: Pass[] = [];
+  do {
+    const isSeedNew = tier === 'full' && (passes.length > 0 || !process.env['ETCDKIT_SEED']);
+    const seed = isSeedNew ? randomInt(2 ** 32) : SEED;
+    env['ETCDKIT_SEED'] = String(seed);
+    print(`${TIERS[tier].command}: ETCDKIT_SEED=${seed}`);
+    passes.push({ seed, results: await runQueue(jobs, settings) });
+  } while (minutes !== undefined && !isOver());
+  return passes;
+}
+
+/** Prints the skips, retries, failures and costs, and returns whether the run passed. */
+function summarize(
+  { tier, jobs }: Request,
+  passes: readonly Pass[],
+  buildCpuSeconds: number,
+  isInterrupted: boolean,
+): boolean {
+  const results = passes.flatMap((pass) => pass.results);
+  const sum = (of: (result: QueueResult) => number): number => results.reduce((n, each) => n + of(each), 0);
+  const skips = results.flatMap((result) => result.skips);
+  print('');
+  for (const reason of new Set(skips))
+    print(`skipped ${skips.filter((each) => each === reason).length}: ${reason}`);
+  for (const { seed, results } of passes) {
+    const suffix = tier === 'full' ? `, ETCDKIT_SEED=${seed}` : '';
+    for (const line of results.flatMap(({ retried }) => retried)) print(`retried ${line}${suffix}`);
+    for (const line of results.flatMap(({ failures }) => failures)) print(`FAILED ${line}${suffix}`);
+  }
+  const omittedCount = jobs.length - passes[0]!.results.length;
+  if (omittedCount > 0) print(`not started: ${omittedCount} of ${jobs.length} jobs`);
+
+  const { command, cpuSecondsMax } = TIERS[tier];
+  const { user, system } = process.cpuUsage();
+  const cpuSeconds = Math.round(sum((result) => result.cpuSeconds) + buildCpuSeconds + (user + system) / 1e6);
+  if (cpuSeconds > cpuSecondsMax)
+    print(`warning: the budget is ${cpuSecondsMax} CPU seconds; move a slow file in test/runner/tiers.ts`);
+
+  const passedCount = sum((result) => result.passedCount);
+  const failedCount = sum((result) => result.failures.length);
+  const hasEvidence = passedCount > 0 || jobs.every(({ files }) => !files);
+  const verdict = isInterrupted
+    ? 'interrupted'
+    : failedCount > 0
+      ? 'failed'
+      : hasEvidence
+        ? 'passed'
+        : 'ran no test';
+  const seconds = Math.round(performance.now() / 1000);
+  const cost = `${cpuSeconds} CPU seconds (build: ${Math.round(buildCpuSeconds)})`;
+  print(`${command}: ${verdict} after ${seconds} s, ${cost}`);
+  print(`${passedCount} passed, ${failedCount} failed, ${skips.length} skipped`);
+  return verdict === 'passed';
+}

@@ -1,0 +1,167 @@
+/**
+ * Assigns each test file to a tier. A tier includes the tiers before it. Files are named by their path below `test`,
+ * without `.test.ts`; a name that ends in a slash stands for a folder.
+ */
+
+/** The command of each tier, and its budget on a fresh clone. Exceeding the budget is a warning. */
+export const TIERS = {
+  fast: { command: 'npm test', cpuSecondsMax: 150 },
+  gate: { command: '.ci/run', cpuSecondsMax: 1500 },
+  full: { command: 'npm run test:full', cpuSecondsMax: Infinity },
+} as const;
+
+export type Tier = keyof typeof TIERS;
+
+/** Folders whose files run only in `test:full`, unless `GATE` lists them. All other files are unit files. */
+export const FOLDER_AREAS = ['fuzz', 'crash', 'hostile', 'oracle', 'release'];
+
+/** Files that the gate adds to `npm test`: the slow unit files, and a part of each folder area. */
+export const GATE = [
+  'bytes/sha256',
+  'check/agreement',
+  'check/base',
+  'check/file-advice',
+  'check/file-cause',
+  'check/log',
+  'check/log-alone',
+  'check/start',
+  'check/verify',
+  'check/wal-scan',
+  'cli/commands/hashkv',
+  'cli/commands/serve',
+  'cli/commands/snapshot/status',
+  'cli/completion/bash',
+  'cli/completion/fish',
+  'cli/completion/zsh',
+  'cli/context',
+  'cli/ctl/run',
+  'cli/golden',
+  'cli/main',
+  'cli/output',
+  'cli/serve/log',
+  'cli/terminal',
+  'cli/until',
+  'contract/appended-archive',
+  'contract/backend',
+  'contract/cores',
+  'contract/inspect',
+  'contract/non-utf8-names',
+  'contract/output-formats',
+  'contract/packed-input',
+  'contract/replayed-fixtures',
+  'format/archive/zip-parts',
+  'format/bolt/bucket-walk',
+  'format/bolt/bulk',
+  'format/bolt/check',
+  'format/bolt/file',
+  'format/bolt/freelist',
+  'format/bolt/tx',
+  'format/datadir',
+  'format/level/state',
+  'format/proto/raftpb',
+  'format/proto/request',
+  'format/snap/file',
+  'format/snap/v2store',
+  'format/wal/log',
+  'format/wal/segment',
+  'format/wal/writer',
+  'input/input',
+  'input/level',
+  'ops/bundle/create',
+  'ops/bundle/running-member',
+  'ops/bundle/verify',
+  'ops/inspect/compare',
+  'ops/inspect/decrypted-view',
+  'ops/inspect/du',
+  'ops/inspect/hashkv',
+  'ops/inspect/k8s/dump',
+  'ops/inspect/kv/events',
+  'ops/inspect/state',
+  'ops/inspect/upgrade/check',
+  'ops/inspect/wal/dump',
+  'ops/inspect/wal/explain',
+  'ops/inspect/wal/stream-decoder',
+  'ops/inspect/wal/walk',
+  'ops/maintenance/convert',
+  'ops/maintenance/defrag',
+  'ops/maintenance/edit',
+  'ops/maintenance/level-rebuild',
+  'ops/maintenance/migrate',
+  'ops/maintenance/migrate-plan',
+  'ops/maintenance/v2store',
+  'ops/recovery/advance',
+  'ops/recovery/bases',
+  'ops/recovery/lineage',
+  'ops/recovery/recover',
+  'ops/report/report',
+  'ops/snapshot/backup-list',
+  'ops/snapshot/metrics-file',
+  'ops/snapshot/restore',
+  'ops/snapshot/restore/bump',
+  'ops/snapshot/restore/target',
+  'ops/snapshot/save',
+  'ops/snapshot/status',
+  'ops/snapshot/verify',
+  'package/',
+  'server/auth/passwords',
+  'server/clock',
+  'server/listen-target',
+  'server/mount/mount',
+  'server/mount/mount-backend',
+  'server/server',
+  'server/services/watch-session',
+  'server/start/forced',
+  'server/start/log-repair',
+  'server/start/start',
+  'store/backend/bolt',
+  'store/backend/bolt-view',
+  'store/backend/database-file',
+  'store/backend/level',
+  'store/backend/replaced-file',
+  'store/effective-wal',
+  'store/identity',
+  'store/membership',
+  'store/mvcc/catch-up',
+  'store/mvcc/compaction',
+  'store/mvcc/hash',
+  'store/rewrite',
+
+  ...within(
+    'fuzz',
+    'advice agreement backend-damage bad-input bundle-verdicts damage diff-damage inspect-damage',
+  ),
+  ...within(
+    'fuzz',
+    'known-damage level-damage log-damage log-reading pages-damage recover report-secrets services',
+  ),
+  ...within(
+    'crash',
+    'backend-faults backend-power faults level-power level-rebuild log-faults log-power power',
+  ),
+  ...within('crash', 'server-power cases'),
+  ...within('oracle', 'agreement api defrag disasters edit migrate restore take-over'),
+  'release/restore',
+];
+
+/** The longest jobs of each tier. They start first, so that a run does not end with one busy core. */
+export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
+  fast: ['rpc/*'],
+  gate: ['cli/golden'],
+  full: ['cli/golden', 'oracle/verify', 'oracle/auth-matrix'],
+};
+
+function within(folder: string, names: string): string[] {
+  return names.split(' ').map((name) => `${folder}/${name}`);
+}
+
+/** Reports whether an entry of `GATE` stands for the file. */
+export function isNamedBy(name: string, entry: string): boolean {
+  return entry.endsWith('/') ? name.startsWith(entry) : name === entry;
+}
+
+/** Reports whether the file runs in the tier. */
+export function isInTier(name: string, tier: Tier): boolean {
+  if (tier === 'full') return true;
+  if (GATE.some((entry) => isNamedBy(name, entry))) return tier === 'gate';
+  return !FOLDER_AREAS.some((area) => name.startsWith(`${area}/`));
+}
