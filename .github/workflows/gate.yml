@@ -1,0 +1,31 @@
+name: gate
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  gate:
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # The tests take etcd 3.4 from the packages of Debian 12.
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      options: --init --shm-size 10g
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: '1.26'
+          cache-dependency-path: test/oracle/*/go.sum
+      - run: .ci/install strace
+      - run: .ci/run

@@ -1,0 +1,26 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    # The image is built from the packages of Debian 12, and some tests mount file systems.
+    container:
+      image: node:20-bookworm
+      options: --init --privileged --shm-size 10g
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: '1.26'
+          cache-dependency-path: test/oracle/*/go.sum
+      - run: .ci/install strace
+      - run: npm run test:full
