@@ -9,13 +9,15 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, extname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { type Disk, realDisk } from '../../src/bytes/disk.ts';
 import { removeTree, type StagedFile, stageDirectory, stageFile, syncTree } from '../../src/bytes/staging.ts';
 import { temporaryPath } from '../../src/bytes/temporary-name.ts';
 import { ToolError } from '../../src/errors.ts';
-import { type Fault, faultyDisk } from '../support/faulty-disk.ts';
+import { editDatabase, migrate, plainContext } from '../../src/index.ts';
+import { type Fault, faultyDisk, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
+import { copyFixture } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
@@ -220,4 +222,38 @@ describe('a staged directory', () => {
       assert.ok(failures > 3);
     }
   });
+});
+
+// The model in `crash/power-cut.ts` keeps the changes to one directory in order, so it cannot detect this missing sync.
+test('makes the link to the old database durable before the new one replaces it', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.6');
+  const { disk, calls } = recordingDisk(hastyDisk());
+  await editDatabase(
+    { dataDir },
+    { changes: { compact: 'latest' }, timeoutMs: 1000 },
+    plainContext({ disk }),
+  );
+  const steps = calls
+    .filter(({ operation }) => ['link', 'rename', 'syncDirectory'].includes(operation))
+    .map(({ operation, path, to }) => `${operation} ${basename(to ?? path)}`);
+  assert.deepEqual(steps, ['link db.before-edit', 'syncDirectory snap', 'rename db', 'syncDirectory snap']);
+});
+
+// A crash during the rollback must not leave the new database with the old WAL, or the new WAL without its .snap file.
+test('rolls a migration back in the reverse order of its commit', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.7');
+  const changed: string[] = [];
+  const disk = faultyDisk(undefined, {
+    disk: hastyDisk(),
+    onCall({ operation, path, to = path }) {
+      const kind = extname(to) || basename(to);
+      const isReplaced = operation === 'rename' || operation === 'remove';
+      if (isReplaced && ['.snap', '.wal', 'db'].includes(kind)) changed.push(kind);
+      // Fails the last step of the commit.
+      if (operation === 'syncDirectory' && changed.length === 3) throw new ToolError('io.no-space', 'full');
+    },
+  });
+  const options = { dataDir, target: { major: 3, minor: 6 }, fixClusterVersion: true, timeoutMs: 1000 };
+  await assert.rejects(migrate(options, plainContext({ disk })), { code: 'io.no-space' });
+  assert.deepEqual(changed, ['.snap', '.wal', 'db', 'db', '.wal', '.snap']);
 });

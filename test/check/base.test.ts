@@ -13,7 +13,9 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../src/bytes/source.ts';
 import { verify } from '../../src/check/verify.ts';
+import { CorruptError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
+import { formatSnapName } from '../../src/format/snap/file.ts';
 import { listSegments, LogReader } from '../../src/format/wal/log.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
@@ -26,12 +28,12 @@ import { runProgram } from '../cli/program.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { MEMBER } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
-import { copyFixture } from '../support/member-copy.ts';
+import { appendTo, copyFixture } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt, serveAt } from '../support/served.ts';
 import { contentOf, databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
-import { unchangedTree } from './directories.ts';
+import { snapFile, unchangedTree } from './directories.ts';
 
 const PAGE_SIZE = 4096;
 
@@ -133,6 +135,29 @@ test('does not replace a database with the state of a shorter WAL', async (t) =>
   await assert.rejects(save(dataDir), { code: 'log.tail' });
   assert.match(await adviceFor(dataDir), /^the data up to revision 31 is recoverable in part/);
 });
+
+/** Ways to record in a data directory that an entry was committed. */
+const COMMIT_PROOFS: Record<string, (dataDir: string, index: number) => void> = {
+  'its commit index': (dataDir, commit) =>
+    appendTo(dataDir, (writer) => writer.state({ term: 2, vote: MEMBER.id, commit })),
+  'a raft snapshot'(dataDir, index) {
+    const snapshot = { index, term: 2 };
+    writeFileSync(join(dataDir, 'member', 'snap', formatSnapName(snapshot)), snapFile(snapshot));
+  },
+};
+
+for (const [proof, recordCommit] of Object.entries(COMMIT_PROOFS)) {
+  test(`does not rebuild a database from a WAL that ends before ${proof}`, async (t) => {
+    const { member, newer } = await twoCommits(t);
+    const committedUpTo = async (index: number): Promise<string> => {
+      const dataDir = await member.directory({ database: Buffer.alloc(newer.length) });
+      recordCommit(dataDir, index);
+      return dataDir;
+    };
+    await assertRecovers(await committedUpTo(member.lastIndex), 'empty database', newer);
+    await assert.rejects(save(await committedUpTo(member.lastIndex + 1)), CorruptError);
+  });
+}
 
 test('copied-while-running: reports the damage and restores revision 9924', async (t) => {
   const archive = fixture('datadir/copied-while-running-3.6.tar.gz');

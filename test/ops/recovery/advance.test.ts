@@ -11,6 +11,8 @@ import { readState } from '../../../src/ops/inspect/state.ts';
 import { recover } from '../../../src/ops/recovery/recover.ts';
 import { readFixture, unpacked } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
+import { compact, puts } from '../../support/workloads.ts';
 
 interface EtcdState {
   index: number;
@@ -109,4 +111,17 @@ test('rejects a time if the keys are not Kubernetes objects', async () => {
     code: 'recover.until',
     message: /no Kubernetes object holds a time$/,
   });
+});
+
+test('goes back to the compacted revision, but not below it', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(10), compact(8));
+  // Entry N + 1 creates revision N. The WAL is purged, so the database is the only base.
+  const inputs = [await member.directory({ firstIndex: 5 })];
+  for (const until of [{ revision: 8 }, { index: 9 }]) {
+    const { revision, isComplete } = await recover(inputs, { until }, context);
+    assert.deepEqual({ revision, isComplete }, { revision: 8, isComplete: true });
+  }
+  for (const until of [{ revision: 7 }, { index: 8 }])
+    await assert.rejects(recover(inputs, { until }, context), { code: 'mvcc.compacted' });
 });

@@ -1,7 +1,15 @@
-/** Damage that only the history shows, gaps in the WAL, and archives as inputs. */
+/** Damage that only the history shows, gaps in the WAL, archives as inputs, and the checks around the output. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -12,10 +20,12 @@ import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { openInput } from '../../../src/input/input.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
-import { filesIn } from '../../check/directories.ts';
+import { filesIn, unchangedTree } from '../../check/directories.ts';
+import { commit } from '../../check/writer.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { sealed, text } from '../../store/database-builder.ts';
+import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
@@ -190,4 +200,63 @@ test('reports a compressed database whose checksum is wrong', async (t) => {
   const gz = gzipSync(readFileSync(databasePath(dataDir)), { level: 0 });
   gz.write('w9', gz.indexOf('v9'));
   assert.equal((await plan(fileOf(t, 'db.gz', gz))).losses[0]!.kind, 'values');
+});
+
+async function undamagedDirectory(t: TestContext): Promise<string> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(5), put('key', 'right value'));
+  return await member.directory();
+}
+
+test('writes no output if the disk stores a different value than it received', async (t) => {
+  const dataDir = await undamagedDirectory(t);
+  const folder = scratch(t);
+  const disk = hastyDisk();
+  const write: typeof disk.write = (fd, bytes, position) => {
+    const changed = latin1(bytes).replace('right value', 'wrong value');
+    disk.write(fd, Buffer.from(changed, 'latin1'), position);
+  };
+  const options = { output: join(folder, 'rescued.db'), lost: join(folder, 'lost.jsonl') };
+  await assert.rejects(recover([dataDir], options, plainContext({ disk: { ...disk, write } })), {
+    message: /rescued\.db reads back as/,
+  });
+  assert.deepEqual(readdirSync(folder), []);
+});
+
+const INPUT_CHANGES: Record<string, (dataDir: string) => void> = {
+  database: (dataDir) => commit(databasePath(dataDir)),
+  WAL: (dataDir) => appendFileSync(filesIn(walPath(dataDir)).paths[0]!, Buffer.alloc(8)),
+};
+
+for (const [name, change] of Object.entries(INPUT_CHANGES)) {
+  test(`writes no output if the ${name} changes while the backup is written`, async (t) => {
+    const dataDir = await undamagedDirectory(t);
+    const folder = scratch(t);
+    const disk = faultyDisk(undefined, {
+      disk: hastyDisk(),
+      onCall({ operation, path }) {
+        if (operation === 'sync' && path.includes('rescued.db')) change(dataDir);
+      },
+    });
+    const options = { output: join(folder, 'rescued.db'), lost: join(folder, 'lost.jsonl') };
+    await assert.rejects(recover([dataDir], options, plainContext({ disk })), { code: 'backup.changing' });
+    assert.deepEqual(readdirSync(folder), []);
+  });
+}
+
+test('rejects an output inside an input directory, and accepts one beside it', async (t) => {
+  const dataDir = await undamagedDirectory(t);
+  const walDir = join(scratch(t), 'wal');
+  renameSync(walPath(dataDir), walDir);
+  const link = join(scratch(t), 'link');
+  symlinkSync(dataDir, link);
+  const context = plainContext({ disk: hastyDisk() });
+  for (const folder of [dataDir, join(dataDir, 'member'), walDir, link]) {
+    for (const target of [{ output: join(folder, 'rescued.db') }, { lost: join(folder, 'lost.jsonl') }]) {
+      const run = unchangedTree(folder, () => recover([dataDir], { ...target, walDir }, context));
+      await assert.rejects(run, { code: 'usage', message: /is inside the input/ });
+    }
+  }
+  const { isComplete } = await recover([dataDir], { output: `${dataDir}.db`, walDir }, context);
+  assert.ok(isComplete);
 });

@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
+import type { VerifyReport } from '../../../src/index.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
-import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
-import { plantMember } from '../../check/directories.ts';
+import { buildDatabase, put, sealed, text } from '../../store/database-builder.ts';
+import { filesIn, plantMember } from '../../check/directories.ts';
 import { hurry } from '../../check/writer.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
+import { puts } from '../../support/workloads.ts';
 
 const context = plainContext();
 
@@ -67,4 +70,64 @@ test('reports progress and stops when aborted', async (t) => {
     steps.every((step) => step > 0 && step <= 1),
     steps.join(),
   );
+});
+
+const segmentsOf = (dataDir: string): string[] => filesIn(walPath(dataDir)).paths.toSorted();
+
+test('reports a WAL that changes during every check as neither good nor damaged', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(5));
+  const dataDir = await member.directory();
+  hurry(t);
+  let stepCount = 0;
+  const verifyWithWrites = async (writeCount: number): Promise<string> => {
+    stepCount = 0;
+    const progress = () => (): void => {
+      if (stepCount++ < writeCount) appendFileSync(segmentsOf(dataDir)[0]!, Buffer.alloc(8));
+    };
+    return (await verifySnapshot(dataDir, {}, plainContext({ progress }))).verdict;
+  };
+  assert.equal(await verifyWithWrites(0), 'GOOD');
+  const stepsPerCheck = stepCount;
+  assert.equal(await verifyWithWrites(Infinity), 'CHANGED WHILE READ');
+  // The writer stops after the first check, so the second one counts.
+  assert.equal(await verifyWithWrites(stepsPerCheck), 'GOOD');
+});
+
+/** Verifies a member whose entry 6 has a sector of zeros. That entry is the last one of the first segment. */
+async function verifyZeroSector(
+  t: TestContext,
+  { isLastSegment }: { isLastSegment: boolean },
+): Promise<VerifyReport> {
+  const sectorSize = 512;
+  const value = text('x'.repeat(4 * sectorSize));
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3));
+  const database = await member.commit();
+  member.apply({ put: { key: text('large'), value } });
+  if (!isLastSegment) member.apply(...puts(3));
+  const dataDir = await member.directory({ database, cuts: isLastSegment ? [] : [7] });
+
+  const path = segmentsOf(dataDir)[0]!;
+  const bytes = readFileSync(path);
+  const start = Math.ceil(bytes.indexOf(value) / sectorSize) * sectorSize;
+  // A torn write also loses the records after it.
+  writeFileSync(path, bytes.fill(0, start, isLastSegment ? bytes.length : start + sectorSize));
+  return await verifySnapshot(dataDir, {}, context);
+}
+
+const walFindings = ({ findings }: VerifyReport): string[] =>
+  findings.filter(({ code }) => code.startsWith('wal.')).map(({ severity, code }) => `${severity} ${code}`);
+
+test('reports a zero sector in an older segment as a damaged record', async (t) => {
+  const report = await verifyZeroSector(t, { isLastSegment: false });
+  assert.deepEqual(
+    [report.verdict, walFindings(report)],
+    ['DAMAGED', ['fatal wal.record.crc', 'fatal wal.entry.gap']],
+  );
+});
+
+test('reports zero sectors at the end of the last segment as a torn write', async (t) => {
+  const report = await verifyZeroSector(t, { isLastSegment: true });
+  assert.deepEqual([report.verdict, walFindings(report)], ['GOOD with notes', ['note wal.torn']]);
 });
