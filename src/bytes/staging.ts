@@ -132,6 +132,18 @@ export async function commit(
   if (left.length > 0) log?.warn({ files: left }, 'old files could not be removed; nothing needs them');
 }
 
+/** Commits new files in order, without replacing any. If a step fails, removes them in reverse order and rethrows. */
+export function commitAllNew(staged: readonly StagedFile[]): void {
+  try {
+    for (const file of staged) file.commitNew();
+  } catch (error) {
+    ignoreErrors(() => {
+      for (const file of staged.toReversed()) file.rollback();
+    });
+    throw error;
+  }
+}
+
 /** Removes the targets that were not committed, and releases their locks. */
 export function discard(staged: readonly Staged[]): void {
   for (const target of staged) target.discard();
@@ -217,6 +229,7 @@ class StagedFile implements Staged {
       this.commit();
       return;
     }
+    this.#isCommitStarted = true;
     this.#disk.syncDirectory(dirname(this.path));
     this.discard();
   }

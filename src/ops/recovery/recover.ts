@@ -6,7 +6,7 @@ import { isFile, nearestExisting } from '../../bytes/directory.ts';
 import { humanizeBytes } from '../../bytes/humanize.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import { startSha256 } from '../../bytes/sha256.ts';
-import { discard, freeSpace, type StagedFile, stageFile } from '../../bytes/staging.ts';
+import { commitAllNew, discard, freeSpace, type StagedFile, stageFile } from '../../bytes/staging.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { outputTo, whileSyncing } from '../../store/new-file.ts';
@@ -116,7 +116,7 @@ export async function recoverOpened(
     if (options.lost !== undefined) writeLost(losses, affectedKeys(), stage(options.lost));
     remains.assertUnchanged();
     // The backup is committed last, so it never exists without its list of losses.
-    for (const file of staged.toReversed()) file.commitNew();
+    commitAllNew(staged.toReversed());
   } finally {
     discard(staged);
   }
