@@ -1,68 +1,40 @@
-/**
- * The operations that write to disk, each with its own world. A world is one directory with everything that the
- * operation reads and writes, so its old and new states are two trees.
- */
-import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** The operations that write to disk, by command. `cases.test.ts` fails if a command that writes is missing. */
+import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Context, plainContext } from '../../src/ops/context.ts';
+import type { Context } from '../../src/ops/context.ts';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
+import { mapPages } from '../../src/ops/inspect/db/map.ts';
+import { extractObjects } from '../../src/ops/inspect/k8s/extract.ts';
+import { recover } from '../../src/ops/recovery/recover.ts';
+import { writeMetricsFile } from '../../src/ops/snapshot/metrics-file.ts';
 import { fetchSnapshot } from '../../src/ops/snapshot/fetch.ts';
 import { restoreSnapshot, type RestoreOptions } from '../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
-import { migrate } from '../../src/ops/maintenance/migrate.ts';
+import { editDatabase } from '../../src/ops/maintenance/edit.ts';
 import type { Version } from '../../src/store/schema/buckets.ts';
-import { readFixture, unpacked } from '../support/fixtures.ts';
+import { mapDatabase } from '../fuzz/database-map.ts';
+import { readFixture } from '../support/fixtures.ts';
+import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { sendBackup, startSnapshotServer } from '../support/snapshot-server.ts';
-import { contentOf, type Entry, plantTree, readTree, type Tree } from './tree.ts';
+import { isFull } from '../support/tier.ts';
+import {
+  after,
+  backup,
+  type Case,
+  DATA_DATABASE,
+  dataDirectory,
+  directory,
+  file,
+  TIMEOUT_MS,
+  written,
+} from './case.ts';
+import { MIGRATIONS } from './migrate-cases.ts';
+import type { Entry } from './tree.ts';
 
-export interface Case {
-  name: string;
-  before(): Tree | Promise<Tree>;
-  run(root: string, context: Context): Promise<unknown>;
-  /** The equivalent command line. */
-  args?: (root: string) => string[];
-  /** Databases and data directories to verify if they exist. */
-  checked: ReadonlyArray<{ path: string; walDir?: string }>;
-  /** A database that must exist at all times. */
-  swapped?: string;
-  /** Whether the case performs the same file operations as another one, with different content. */
-  isVariant?: boolean;
-  /** Source and target versions of a migration. */
-  versions?: { from: Version; to: Version };
-  /** Whether a second run refuses because the first run's result exists. */
-  isRefusedOnceDone?: boolean;
-  /** Paths that the error message asks to remove if a kill between two units makes a second run refuse. */
-  inTheWay?: readonly string[];
-}
-
-export const TIMEOUT_MS = 2000;
-/** Owner of the files, if the tests have permission to set one. */
-const OWNER =
-  process.getuid?.() === 0 ? { uid: 4242, gid: 4343 } : { uid: process.getuid!(), gid: process.getgid!() };
-/** Segment size, reduced from 64 MB. */
-const SEGMENT_BYTES = 1 << 18;
-
-const directory = (mode = 0o700): Entry => ({ mode, ...OWNER, content: undefined });
-const file = (bytes: Uint8Array, mode = 0o600): Entry => ({ mode, ...OWNER, content: contentOf(bytes) });
-
-/** Reads a data directory as the tree `data`, with less preallocated space in its WAL. */
-export function treeOfMember(dataDir: string): Tree {
-  const tree: Tree = new Map([['data', directory()]]);
-  for (const [path, entry] of readTree(dataDir)) {
-    const { content } = entry;
-    const isLog = path.endsWith('.wal') || path.endsWith('.tmp');
-    const sizeBytes = isLog ? Math.max(SEGMENT_BYTES, content!.bytes.length) : content?.sizeBytes;
-    const trimmed = content && sizeBytes !== undefined ? { ...content, sizeBytes } : undefined;
-    tree.set(`data/${path}`, { ...entry, ...OWNER, content: trimmed });
-  }
-  return tree;
-}
-
-const dataDirectory = (archive: string, inner: string) => (): Tree => treeOfMember(unpacked(archive, inner));
+const PAGE_SIZE = 4096;
 
 async function fetchFromServer(output: string, context: Context): Promise<void> {
   const backup = readFixture('snap/snap-3.6.db');
@@ -75,11 +47,10 @@ async function fetchFromServer(output: string, context: Context): Promise<void> 
   }
 }
 
-export const DATA_DATABASE = 'data/member/snap/db';
-
 const DEFRAGS: Case[] = [
   {
     name: 'defrag of a data directory',
+    isInGate: true,
     args: (root) => ['defrag', '--data-dir', join(root, 'data')],
     before: dataDirectory('datadir/datadir-3.6.tar.gz', 'd3.6'),
     run: (root, context) => defragment({ dataDir: join(root, 'data') }, { timeoutMs: TIMEOUT_MS }, context),
@@ -118,16 +89,6 @@ const CLUSTER = {
   learners: ['m3'],
 };
 
-/** Returns a world with a backup and the given existing files. The result is written to the same directory. */
-export function backup(version: Version, present: ReadonlyArray<[string, Entry]> = []): () => Tree {
-  return () =>
-    new Map([
-      ['backup.db', file(readFixture(`snap/snap-${version}.db`))],
-      ['here', directory(0o755)],
-      ...present,
-    ]);
-}
-
 type RestoreCase = Omit<Case, 'run' | 'isRefusedOnceDone'>;
 
 function restoreCase(options: (root: string) => RestoreOptions, more: RestoreCase): Case {
@@ -158,6 +119,9 @@ const EMPTY_TARGET: ReadonlyArray<[string, Entry]> = [
   ['here/data/lost+found', directory()],
 ];
 
+/** A killed member whose database ends at entry 18 and whose WAL ends at 61. */
+const behind = dataDirectory('tail/tail-before-3.6.tar.gz', 'tail-3.6');
+
 const RESTORES: Case[] = [
   single('restore', '3.6'),
   single('restore with pages where they were', '3.6', { layout: 'preserved' }),
@@ -177,6 +141,7 @@ const RESTORES: Case[] = [
   }),
   restoreCase((root) => ({ target: { dataDir: join(root, 'here/data'), walDir: join(root, 'here/log') } }), {
     name: 'restore with a log elsewhere',
+    isInGate: true,
     before: backup('3.6'),
     checked: [{ path: 'here/data', walDir: 'here/log' }],
     inTheWay: ['here/log'],
@@ -195,14 +160,20 @@ const RESTORES: Case[] = [
       inTheWay: MEMBERS,
     },
   ),
+  {
+    name: 'restore from a stopped member',
+    before: () => new Map([...behind(), ['here', directory(0o755)]]),
+    run: (root, context) =>
+      restoreSnapshot(join(root, 'data'), { target: { dataDir: join(root, 'here/data') } }, context),
+    checked: [{ path: 'data' }, { path: 'here/data' }],
+    isRefusedOnceDone: true,
+  },
 ];
-
-/** A killed member whose database ends at entry 18 and whose WAL ends at 61. */
-const behind = dataDirectory('tail/tail-before-3.6.tar.gz', 'tail-3.6');
 
 const SAVES: Case[] = [
   {
     name: 'save of a stopped member',
+    isInGate: true,
     before: behind,
     run: (root, context) =>
       saveSnapshot({ dataDir: join(root, 'data'), output: join(root, 'backup.db') }, context),
@@ -217,19 +188,12 @@ const SAVES: Case[] = [
     checked: [{ path: 'here/backup.db' }],
     isRefusedOnceDone: true,
   },
-  {
-    name: 'restore from a stopped member',
-    before: () => new Map([...behind(), ['here', directory(0o755)]]),
-    run: (root, context) =>
-      restoreSnapshot(join(root, 'data'), { target: { dataDir: join(root, 'here/data') } }, context),
-    checked: [{ path: 'data' }, { path: 'here/data' }],
-    isRefusedOnceDone: true,
-  },
 ];
 
 const BUNDLES: Case[] = [
   {
     name: 'bundle of a backup',
+    isInGate: true,
     before: backup('3.6'),
     run(root, context) {
       const path = join(root, 'backup.db');
@@ -243,94 +207,9 @@ const BUNDLES: Case[] = [
   },
 ];
 
-interface MigrateCase {
-  name: string;
-  before: () => Tree | Promise<Tree>;
-  from: Version;
-  to: Version;
-  isFixing?: boolean;
-  /** WAL directory, if it is outside the data directory. */
-  walDir?: string;
-}
-
-const migrateCase = ({ name, before, from, to, isFixing = false, walDir }: MigrateCase): Case => ({
-  name,
-  before,
-  run: (root, context) => {
-    const [major, minor] = to.split('.').map(Number) as [number, number];
-    const options = {
-      dataDir: join(root, 'data'),
-      walDir: walDir === undefined ? undefined : join(root, walDir),
-      target: { major, minor },
-      fixClusterVersion: isFixing,
-      timeoutMs: TIMEOUT_MS,
-    };
-    return migrate(options, context);
-  },
-  checked: [{ path: 'data', ...(walDir === undefined ? {} : { walDir }) }],
-  swapped: DATA_DATABASE,
-  versions: { from, to },
-});
-
-export const written = (version: Version): (() => Tree) =>
-  dataDirectory(`datadir/datadir-${version}.tar.gz`, `d${version}`);
-
-/** Moves the WAL out of the data directory. */
-function withLogElsewhere(tree: Tree): Tree {
-  const place = (path: string): string => path.replace(/^data\/member\/wal/, 'log');
-  return new Map([...tree].map(([path, entry]) => [place(path), entry]));
-}
-
-/** Returns the tree that another case produces. */
-async function after(other: Case): Promise<Tree> {
-  const root = mkdtempSync(join(tmpdir(), 'etcdkit-crash-'));
-  try {
-    plantTree(root, await other.before());
-    await other.run(root, plainContext());
-    return readTree(root);
-  } finally {
-    rmSync(root, { recursive: true });
-  }
-}
-
-export const DOWN_TO_36 = migrateCase({
-  name: 'migrate from 3.7 to 3.6, fixing',
-  before: written('3.7'),
-  from: '3.7',
-  to: '3.6',
-  isFixing: true,
-});
-
-const MIGRATIONS: Case[] = [
-  migrateCase({ name: 'migrate from 3.5 to 3.6', before: written('3.5'), from: '3.5', to: '3.6' }),
-  migrateCase({ name: 'migrate from 3.6 to 3.7', before: written('3.6'), from: '3.6', to: '3.7' }),
-  migrateCase({
-    name: 'migrate from 3.6 to 3.5, fixing',
-    before: written('3.6'),
-    from: '3.6',
-    to: '3.5',
-    isFixing: true,
-  }),
-  DOWN_TO_36,
-  migrateCase({
-    name: 'migrate from 3.7 to 3.6, fixing, with a log elsewhere',
-    before: () => withLogElsewhere(written('3.7')()),
-    from: '3.7',
-    to: '3.6',
-    isFixing: true,
-    walDir: 'log',
-  }),
-  migrateCase({
-    name: 'migrate from 3.6 to 3.5, fixing a .snap that is there',
-    before: () => after(DOWN_TO_36),
-    from: '3.6',
-    to: '3.5',
-    isFixing: true,
-  }),
-];
-
 const TO_LEVEL: Case = {
   name: 'convert of a stopped member',
+  isInGate: true,
   before: () => new Map([...written('3.6')(), ['here', directory(0o755)]]),
   run: (root, context) =>
     convert({ path: join(root, 'data'), output: join(root, 'here/level'), to: 'level' }, context),
@@ -352,11 +231,109 @@ const CONVERSIONS: Case[] = [
   },
 ];
 
-export const CASES: readonly Case[] = [
-  ...DEFRAGS,
-  ...RESTORES,
-  ...SAVES,
-  ...BUNDLES,
-  ...MIGRATIONS,
-  ...CONVERSIONS,
+/** Returns a database in which the page with the last record is zeros. */
+function withLostPage(): Uint8Array {
+  const database = Buffer.from(readFixture('snap/snap-3.6.db').subarray(0, -TRAILER_SIZE));
+  const start = Math.floor(mapDatabase(database).records.at(-1)!.valueStart / PAGE_SIZE) * PAGE_SIZE;
+  return database.fill(0, start, start + PAGE_SIZE);
+}
+
+const RECOVERIES: Case[] = [
+  {
+    name: 'recover of a stopped member',
+    before: behind,
+    run: (root, context) => recover([join(root, 'data')], { output: join(root, 'rescued.db') }, context),
+    checked: [{ path: 'data' }, { path: 'rescued.db' }],
+    isRefusedOnceDone: true,
+  },
+  {
+    name: 'recover with a list of losses',
+    isInGate: true,
+    before: () =>
+      new Map([
+        ['damaged.db', file(withLostPage())],
+        ['here', directory(0o755)],
+      ]),
+    run(root, context) {
+      const targets = { output: join(root, 'rescued.db'), lost: join(root, 'here/lost.jsonl') };
+      return recover([join(root, 'damaged.db')], targets, context);
+    },
+    checked: [{ path: 'rescued.db' }],
+    isRefusedOnceDone: true,
+    inTheWay: ['here/lost.jsonl'],
+  },
 ];
+
+const EDIT = { changes: { compact: 'latest' }, timeoutMs: TIMEOUT_MS } as const;
+
+const EDITS: Case[] = [
+  {
+    name: 'edit of a stopped member',
+    isInGate: true,
+    before: behind,
+    run: (root, context) => editDatabase({ dataDir: join(root, 'data') }, EDIT, context),
+    checked: [{ path: 'data' }],
+    swapped: DATA_DATABASE,
+    isRefusedOnceDone: true,
+    inTheWay: [`${DATA_DATABASE}.before-edit`],
+  },
+  {
+    name: 'edit of a backup',
+    before: backup('3.6'),
+    run: (root, context) =>
+      editDatabase({ file: join(root, 'backup.db'), output: join(root, 'here/edited.db') }, EDIT, context),
+    checked: [{ path: 'backup.db' }, { path: 'here/edited.db' }],
+    isRefusedOnceDone: true,
+  },
+];
+
+const EXTRACT: Case = {
+  name: 'extract of Kubernetes objects',
+  isInGate: true,
+  before: () => new Map([['backup.db', file(readFileSync(kubernetesDatabase('k8s-small')))]]),
+  run(root, context) {
+    const selection = { registryPrefix: '/registry', kind: 'namespaces' };
+    const options = { ...selection, directory: join(root, 'out'), isApplyReady: false, report() {} };
+    return extractObjects(join(root, 'backup.db'), options, context);
+  },
+  checked: [],
+  isRefusedOnceDone: true,
+};
+
+const MAP: Case = {
+  name: 'map of the pages',
+  isInGate: true,
+  before: backup('3.6'),
+  run: (root, context) =>
+    mapPages(join(root, 'backup.db'), { output: join(root, 'here/map.svg'), report() {} }, context),
+  checked: [],
+  isRefusedOnceDone: true,
+};
+
+const METRICS: Case = {
+  name: 'replacement of a metrics file',
+  isInGate: true,
+  before: () => new Map([['backup.prom', file(Buffer.from('old 1\n'), 0o644)]]),
+  run: async (root, context) => writeMetricsFile(join(root, 'backup.prom'), 'new 1\n', context),
+  checked: [],
+  swapped: 'backup.prom',
+};
+
+export const CASES_BY_COMMAND: Readonly<Record<string, readonly Case[]>> = {
+  defrag: DEFRAGS,
+  'snapshot restore': RESTORES,
+  'snapshot save': SAVES,
+  'bundle create': BUNDLES,
+  migrate: MIGRATIONS,
+  convert: CONVERSIONS,
+  recover: RECOVERIES,
+  edit: EDITS,
+  'k8s extract': [EXTRACT],
+  'db map': [MAP],
+  'snapshot verify': [METRICS],
+};
+
+export const CASES: readonly Case[] = Object.values(CASES_BY_COMMAND).flat();
+
+/** The cases that this run uses for simulated faults and power cuts. */
+export const CASES_OF_TIER = CASES.filter(({ isInGate }) => isFull || isInGate);

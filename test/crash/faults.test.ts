@@ -1,6 +1,6 @@
 /**
  * Fails each file operation of every writing command in turn: once, with a full disk from then on, and permanently.
- * `faulty-disk.ts` describes the fault model.
+ * A second run must then complete the work. `faulty-disk.ts` describes the fault model.
  */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
@@ -9,9 +9,12 @@ import { inspect } from 'node:util';
 import { ToolError } from '../../src/errors.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { scratch } from '../support/scratch.ts';
-import { CASES } from './cases.ts';
-import { openDescriptors, World } from './judge.ts';
+import { CASES_OF_TIER } from './cases.ts';
+import { kindOf, openDescriptors, World } from './judge.ts';
 import { Tally } from './tally.ts';
+
+// With a stopped clock no job yields, so the load cannot decide whether a cancelled job still holds a descriptor.
+performance.now = () => 0;
 
 const tally = new Tally('faults, by operation that failed and what was left', [
   'old',
@@ -30,7 +33,8 @@ function faultsAt({ number: at, operation }: DiskCall): Fault[] {
   return [...faults, { kind: 'go dead', at }];
 }
 
-async function tryFault(world: World, fault: Fault, call: DiskCall): Promise<void> {
+/** `retried` holds the states from which a second run has already started. */
+async function tryFault(world: World, fault: Fault, call: DiskCall, retried: Set<string>): Promise<void> {
   const root = world.plant();
   const disk = faultyDisk(fault, { disk: hastyDisk(), onCall: () => world.assertPresent(root) });
   const descriptors = openDescriptors();
@@ -58,6 +62,11 @@ async function tryFault(world: World, fault: Fault, call: DiskCall): Promise<voi
     const isExcused = call.operation === 'remove' && fault.kind === 'fail once';
     if (!isExcused) assert.deepEqual(leftovers, []);
   }
+  const state = [stage, ...leftovers.map(kindOf).toSorted()].join('\n');
+  if (!retried.has(state)) {
+    retried.add(state);
+    await world.runAgain(root, { stage, leftovers });
+  }
   const column = error === undefined ? 'new, no error' : isNew ? 'new' : stage === 0 ? 'old' : 'between';
   tally.add(`${fault.kind}: ${call.operation}`, column);
   rmSync(root, { recursive: true });
@@ -65,14 +74,15 @@ async function tryFault(world: World, fault: Fault, call: DiskCall): Promise<voi
 
 describe('a file operation fails', () => {
   after(() => tally.print());
-  for (const of of CASES) {
+  for (const of of CASES_OF_TIER) {
     test(of.name, async (t) => {
       const world = await World.of(scratch(t), of);
       const problems: string[] = [];
+      const retried = new Set<string>();
       for (const call of world.calls) {
         for (const fault of faultsAt(call)) {
           try {
-            await tryFault(world, fault, call);
+            await tryFault(world, fault, call, retried);
           } catch (error) {
             problems.push(
               `${JSON.stringify(fault)} ${call.operation} ${call.path}: ${(error as Error).message}`,

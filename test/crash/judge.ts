@@ -10,7 +10,7 @@ import type { Disk } from '../../src/bytes/disk.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
-import type { Case } from './cases.ts';
+import type { Case } from './case.ts';
 import { differences, isSameTree, isWithin, plantTree, readTree, type Tree } from './tree.ts';
 
 /**
@@ -88,17 +88,20 @@ export class World {
     return this.case.run(root, plainContext({ disk }));
   }
 
-  /** Repeats the operation after a kill, and asserts that it reaches the new state. */
+  /** Repeats the operation after a kill or a fault, and asserts that it reaches the new state. */
   async runAgain(root: string, { stage }: Judgement): Promise<void> {
     const run = (): Promise<unknown> => this.run(root, hastyDisk());
-    const { isRefusedOnceDone, inTheWay } = this.case;
+    const { isRefusedOnceDone, inTheWay, versions } = this.case;
     if (stage === this.units.length && isRefusedOnceDone) await assert.rejects(run, RefusedError);
     else if (stage > 0 && inTheWay) {
       await assert.rejects(run, RefusedError);
       for (const path of inTheWay) rmSync(join(root, path), { recursive: true, force: true });
       await run();
     } else await run();
-    assert.equal((await this.judge(root)).stage, this.units.length, 'after a second run');
+    const second = await this.judge(root);
+    assert.equal(second.stage, this.units.length, 'after a second run');
+    // A migration also removes the files that the first run left.
+    if (versions) assert.deepEqual(second.leftovers, [], 'after a second run');
   }
 
   /** Asserts the invariants that hold at all times. */

@@ -20,7 +20,8 @@ import { sealed } from '../store/database-builder.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';
 import { rewriteDatabase } from '../support/rewrite-database.ts';
-import { backup, type Case, DATA_DATABASE, DOWN_TO_36, TIMEOUT_MS, treeOfMember } from './cases.ts';
+import { backup, type Case, DATA_DATABASE, TIMEOUT_MS, treeOfMember } from './case.ts';
+import { DOWN_TO_36 } from './migrate-cases.ts';
 import { contentOf, plantTree, type Tree } from './tree.ts';
 
 const RECORD_COUNT = 27_000;

@@ -9,7 +9,7 @@ import { type DiskCall, recordingDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
-import { CASES } from './cases.ts';
+import { CASES, CASES_OF_TIER } from './cases.ts';
 import { World } from './judge.ts';
 import { describeCall, EXTREMES, type Luck, randomLuck, stateAfterCut } from './power-cut.ts';
 import { Tally } from './tally.ts';
@@ -67,10 +67,10 @@ async function problemsOf(
 
 describe('a command survives a power failure', () => {
   after(() => tally.print());
-  for (const [number, of] of CASES.entries()) {
+  for (const of of CASES_OF_TIER) {
     test(of.name, async (t) => {
       const world = await World.of(scratch(t), of);
-      const problems = await problemsOf(world, await record(world), number, true);
+      const problems = await problemsOf(world, await record(world), CASES.indexOf(of), true);
       assert.equal(problems.join('\n'), '');
     });
   }

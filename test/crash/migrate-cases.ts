@@ -1,0 +1,84 @@
+/** The crash cases of `migrate`. */
+import { join } from 'node:path';
+import { migrate } from '../../src/ops/maintenance/migrate.ts';
+import type { Version } from '../../src/store/schema/buckets.ts';
+import { after, type Case, DATA_DATABASE, TIMEOUT_MS, written } from './case.ts';
+import type { Tree } from './tree.ts';
+
+interface MigrateCase {
+  name: string;
+  before: () => Tree | Promise<Tree>;
+  from: Version;
+  to: Version;
+  isFixing?: boolean;
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string;
+}
+
+const migrateCase = ({ name, before, from, to, isFixing = false, walDir }: MigrateCase): Case => ({
+  name,
+  before,
+  run: (root, context) => {
+    const [major, minor] = to.split('.').map(Number) as [number, number];
+    const options = {
+      dataDir: join(root, 'data'),
+      walDir: walDir === undefined ? undefined : join(root, walDir),
+      target: { major, minor },
+      fixClusterVersion: isFixing,
+      timeoutMs: TIMEOUT_MS,
+    };
+    return migrate(options, context);
+  },
+  checked: [{ path: 'data', ...(walDir === undefined ? {} : { walDir }) }],
+  swapped: DATA_DATABASE,
+  versions: { from, to },
+});
+
+/** Moves the WAL out of the data directory. */
+function withLogElsewhere(tree: Tree): Tree {
+  const place = (path: string): string => path.replace(/^data\/member\/wal/, 'log');
+  return new Map([...tree].map(([path, entry]) => [place(path), entry]));
+}
+
+export const DOWN_TO_36 = migrateCase({
+  name: 'migrate from 3.7 to 3.6, fixing',
+  before: written('3.7'),
+  from: '3.7',
+  to: '3.6',
+  isFixing: true,
+});
+
+export const MIGRATIONS: Case[] = [
+  migrateCase({ name: 'migrate from 3.5 to 3.6', before: written('3.5'), from: '3.5', to: '3.6' }),
+  migrateCase({ name: 'migrate from 3.6 to 3.7', before: written('3.6'), from: '3.6', to: '3.7' }),
+  migrateCase({
+    name: 'migrate from 3.6 to 3.5, fixing',
+    before: written('3.6'),
+    from: '3.6',
+    to: '3.5',
+    isFixing: true,
+  }),
+  { ...DOWN_TO_36, isInGate: true },
+  migrateCase({
+    name: 'migrate from 3.7 to 3.5, fixing',
+    before: written('3.7'),
+    from: '3.7',
+    to: '3.5',
+    isFixing: true,
+  }),
+  migrateCase({
+    name: 'migrate from 3.7 to 3.6, fixing, with a log elsewhere',
+    before: () => withLogElsewhere(written('3.7')()),
+    from: '3.7',
+    to: '3.6',
+    isFixing: true,
+    walDir: 'log',
+  }),
+  migrateCase({
+    name: 'migrate from 3.6 to 3.5, fixing a .snap that is there',
+    before: () => after(DOWN_TO_36),
+    from: '3.6',
+    to: '3.5',
+    isFixing: true,
+  }),
+];
