@@ -278,6 +278,20 @@ const EDITS: Case[] = [
     inTheWay: [`${DATA_DATABASE}.before-edit`],
   },
   {
+    name: 'edit that removes a member',
+    before: dataDirectory('restore/restored-3node-by-3.6.tar.gz', 'r3.6'),
+    run(root, context) {
+      const changes = { removeMembers: [0xa558a9a88b05001bn] };
+      return editDatabase({ dataDir: join(root, 'data') }, { ...EDIT, changes }, context);
+    },
+    checked: [{ path: 'data' }],
+    swapped: DATA_DATABASE,
+    isRefusedOnceDone: true,
+    inTheWay: [`${DATA_DATABASE}.before-edit`],
+    // The WAL is committed before the database. It already holds the removal, so the same edit is rejected.
+    rejected: { stage: 2, message: /ID removed$/ },
+  },
+  {
     name: 'edit of a backup',
     before: backup('3.6'),
     run: (root, context) =>
