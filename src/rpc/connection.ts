@@ -26,10 +26,7 @@ import { UnaryCall } from './unary-call.ts';
 
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
-/**
- * Memory limit of a session in MB. Node refuses new calls above it. Node's default of 10 MB is too low, because a few
- * large replies exceed it.
- */
+/** Memory limit of a session in MB. Node refuses new calls above it. A few large replies exceed its default of 10. */
 const SESSION_MEMORY_MB = 1024;
 /** Number of recent cancellations above which the connection is probed with a ping. */
 const SUSPICIOUS_RESETS = 50;
@@ -41,10 +38,7 @@ const LINGER_MS = 1000;
 
 /** Maximum number of open calls per connection while the server as a whole has more than `streamsMax` calls. */
 const SHARE = 8;
-/**
- * Maximum number of calls that `#countHidden` counts at a time. It infers them from gaps in the stream ids, and a
- * client can make those gaps arbitrarily large.
- */
+/** Maximum number of calls that `#countHidden` counts at a time. A client can leave any gap in the stream ids. */
 const HIDDEN_MAX = 1000;
 /** Matches the errors that nghttp2 and Node raise for frame floods. */
 const FLOODS = /flood|too many/i;
@@ -90,13 +84,12 @@ export class Connection implements CallHost {
   #openCalls = 0;
   readonly #calls: OpenCalls;
   nowMs = performance.now();
-  /**
-   * Number of calls dispatched. It excludes calls that Node's HTTP/2 layer refused, since Node does not report them.
-   */
+  /** Number of calls dispatched. It excludes calls that Node's HTTP/2 layer refused without reporting them. */
   #begunCalls = 0;
   #numberedCalls = 0;
   #hiddenCalls = 0;
   #isLeaving = false;
+  #isExpelled = false;
   /** The socket's `bytesWritten` when the last ping arrived. */
   #writtenAtPing = 0;
   #hasSettings = false;
@@ -135,7 +128,8 @@ export class Connection implements CallHost {
     session.on('connect', () => session.setLocalWindowSize(CONNECTION_WINDOW));
     session.on('stream', (...[stream, headers, , rawHeaders]: StreamEvent) => {
       this.#heardMs = performance.now();
-      this.#begin(stream, headers, rawHeaders);
+      if (this.#isExpelled) stream.on('error', () => {});
+      else this.#begin(stream, headers, rawHeaders);
     });
     session.on('ping', () => this.#pinged());
     session.once('remoteSettings', () => {
@@ -199,7 +193,7 @@ export class Connection implements CallHost {
     if (call) this.#calls.delete(call);
     this.#openCalls--;
     this.stats.streams--;
-    if (!isReset || this.#session.destroyed) return;
+    if (!isReset || this.#isEnded) return;
     this.stats.resets++;
     this.#spendReset();
   }
@@ -214,12 +208,20 @@ export class Connection implements CallHost {
   }
 
   #expel(reason: Refusal, debugData: string): void {
-    if (this.#session.destroyed) return;
+    if (this.#isEnded) return;
+    this.#isExpelled = true;
     this.stats.refused[reason]++;
     this.#onExpelled(this.peer, debugData);
     const code = constants.NGHTTP2_ENHANCE_YOUR_CALM;
     this.#session.goaway(code, 0, Buffer.from(debugData));
-    this.#session.destroy(new RpcError(STATUS.unavailable, debugData), code);
+    const end = (): void => this.#session.destroy(new RpcError(STATUS.unavailable, debugData), code);
+    // Node drops the GOAWAY if the session is destroyed during a write. A TLS write lasts until the next immediate.
+    if ('encrypted' in this.#socket) setImmediate(end);
+    else end();
+  }
+
+  get #isEnded(): boolean {
+    return this.#isExpelled || this.#session.destroyed;
   }
 
   #pinged(): void {
@@ -251,7 +253,7 @@ export class Connection implements CallHost {
       return;
     }
     const hidden = this.#countHidden();
-    if (this.#session.destroyed) return;
+    if (this.#isEnded) return;
     const silentMs = nowMs - this.#heardMs;
     const { keepAliveIntervalMs, keepAliveTimeoutMs, muteProbeMs } = this.limits;
     if (this.#probe) this.#judgeProbe(this.#probe, nowMs);
@@ -264,17 +266,14 @@ export class Connection implements CallHost {
     }
   }
 
-  /**
-   * Counts the calls that Node's HTTP/2 layer refused because of oversized headers. Node does not report these calls,
-   * so they are inferred from gaps in the stream ids.
-   */
+  /** Counts the calls that Node silently refused for oversized headers. They show as gaps in the stream ids. */
   #countHidden(): number {
     // A closing session refuses all new calls, so gaps in the stream ids no longer indicate oversized headers.
     if (this.#session.closed) return 0;
     const hidden = Math.min(this.#numberedCalls - this.#begunCalls - this.#hiddenCalls, HIDDEN_MAX);
     // The newest calls may not be dispatched yet, so they are counted at the next check.
     this.#numberedCalls = Math.floor(((this.#session.state.lastProcStreamID ?? 0) + 1) / 2);
-    for (let count = 0; count < hidden && !this.#session.destroyed; count++) {
+    for (let count = 0; count < hidden && !this.#isEnded; count++) {
       this.#hiddenCalls++;
       this.stats.refused.headers++;
       this.#spendReset();

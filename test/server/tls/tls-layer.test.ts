@@ -6,6 +6,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Duplex } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { Channel } from '../../../src/client/channel.ts';
@@ -339,4 +340,33 @@ test('applies the ping limit to TLS connections', async (t) => {
     await until(() => client.of(FRAME.headers).some((frame) => frame.stream === stream), 'it is answered');
   }
   assert.equal(client.isClosed, false);
+});
+
+test('sends GOAWAY to a client that exceeds a limit while a TLS write is in progress', async (t) => {
+  const { under } = await secured(t);
+  const raw = connect(under.port, '127.0.0.1').on('error', () => {});
+  t.after(() => raw.destroy());
+  // The server receives the end of the handshake, the preface and the pings in one read. It is still writing its
+  // settings when it handles the pings.
+  const wire = new Duplex({
+    allowHalfOpen: false,
+    read() {},
+    write(chunk: Buffer, _, done) {
+      raw.write(chunk);
+      done();
+    },
+  });
+  raw.once('data', () => raw.cork()).on('data', (chunk) => wire.push(chunk));
+  raw.on('close', () => wire.push(null));
+  const { cert, key } = good;
+  const socket = connectTls({ socket: wire, host: '127.0.0.1', ca: authority.cert, cert, key });
+  const hostile = new RawClient(under.port, socket);
+  await once(socket, 'secureConnect');
+  const ping = encodeFrame(FRAME.ping, 0, 0, Buffer.from('12345678'));
+  hostile.greet();
+  socket.write(Buffer.concat([ping, ping, ping, ping, callFrame(1, '/test.Streams/Wait')]), () => raw.uncork());
+  await until(() => hostile.isClosed, 'it is closed');
+  assert.equal(hostile.goaway?.text, 'too_many_pings');
+  assert.equal(under.server.stats.refused.pings, 1);
+  assert.deepEqual(under.seen.calls, [], 'a call after the violation is not dispatched');
 });
