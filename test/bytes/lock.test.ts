@@ -3,9 +3,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { isLockedByOther, lockExclusive, lockHolderIn } from '../../src/bytes/lock.ts';
 import { RefusedError } from '../../src/errors.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 import { scratch } from '../support/scratch.ts';
 
 const skip = spawnSync('flock', ['--version']).status === 0 ? false : 'this host has no flock(1)';
@@ -37,6 +38,12 @@ async function holder(t: Scope, path: string): Promise<{ pid: number; release():
   };
 }
 
+/** Makes `performance.now` advance by `stepMs` at each call. */
+function stepTime(t: TestContext, stepMs: number): void {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => (nowMs += stepMs));
+}
+
 test('excludes other processes until the lock is released', { skip }, async (t) => {
   const path = newFile(t);
   const attempt = (): number | null => spawnSync('flock', ['-n', '-x', path, 'true']).status;
@@ -49,6 +56,7 @@ test('excludes other processes until the lock is released', { skip }, async (t) 
 test('fails after the timeout and names the lock holder', { skip }, async (t) => {
   const path = newFile(t);
   const { pid } = await holder(t, path);
+  stepTime(t, 40);
   const began = performance.now();
   await assert.rejects(lockExclusive(path, { timeoutMs: 120 }), (error) => {
     assert.ok(error instanceof RefusedError);
@@ -58,7 +66,7 @@ test('fails after the timeout and names the lock holder', { skip }, async (t) =>
     return true;
   });
   const tookMs = performance.now() - began;
-  assert.ok(tookMs >= 120 && tookMs < 5000, `${tookMs} ms`);
+  assert.ok(tookMs >= 120 && tookMs <= 240, `${tookMs} ms`);
   assert.equal(isLockedByOther(path), true);
 });
 
@@ -75,7 +83,7 @@ test('rejects a lock held by this process without naming an exited process', { s
 test('waits until the holder releases the lock', { skip }, async (t) => {
   const path = newFile(t);
   const held = await holder(t, path);
-  const waiting = lockExclusive(path, { timeoutMs: 10_000 });
+  const waiting = lockExclusive(path, { timeoutMs: NEVER_MS });
   await held.release();
   (await waiting).release();
   assert.equal(isLockedByOther(path), false);
@@ -84,6 +92,7 @@ test('waits until the holder releases the lock', { skip }, async (t) => {
 test('calls onWait once, after a second', { skip }, async (t) => {
   const path = newFile(t);
   const held = await holder(t, path);
+  stepTime(t, 100);
   let told = 0;
   const began = performance.now();
   let toldAfterMs = 0;

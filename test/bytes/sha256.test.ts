@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { hashFile, startSha256 } from '../../src/bytes/sha256.ts';
 import { scratch } from '../support/scratch.ts';
 
@@ -53,7 +54,6 @@ test('uses a prepared worker, which does not keep the process alive while idle',
     prepareSha256(${JSON.stringify(path)});`;
   const { stdout, status } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
     encoding: 'utf8',
-    timeout: 20_000,
   });
   assert.deepEqual([stdout, status], [`${expected(bytes)} ${expected(bytes.subarray(0, -1))}\n`, 0]);
 });
@@ -65,5 +65,5 @@ test('an unawaited digest neither blocks nor fails the process', async (t) => {
   pending.cancel();
   startSha256({ path: `${path}-absent`, length: 31 * MB });
   startSha256({ path: `${path}-absent`, length: 5 });
-  await new Promise((resolve) => setTimeout(resolve, 50));
+  await sleep(50);
 });

@@ -17,7 +17,6 @@ export function runProgram(args: readonly string[], environment: Record<string, 
   const result = spawnSync(process.execPath, [BIN, ...args], {
     encoding: 'utf8',
     env: { ...inherited, ...environment },
-    timeout: 60_000,
     maxBuffer: 1 << 28,
   });
   return { stdout: result.stdout, stderr: result.stderr, exitCode: result.status };

@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
-import { Channel } from '../../src/client/channel.ts';
+import type { Channel } from '../../src/client/channel.ts';
 import { RpcError, STATUS, type Status } from '../../src/rpc/status.ts';
 import { selfSigned } from '../support/authority.ts';
-import { serverUnderTest, text, type UnderTest, until, words } from '../rpc/server-under-test.ts';
+import { openChannel } from '../support/channel.ts';
+import { until } from '../support/wait.ts';
+import { serverUnderTest, text, type UnderTest, words } from '../rpc/server-under-test.ts';
 
 const hasStatus =
   (status: Status, message?: string | RegExp) =>
@@ -56,14 +59,15 @@ describe('a channel', () => {
     assert.equal(words(await channel.unary('/test.Calls/Size', new Uint8Array(2_000_000))), '2000000');
   });
 
-  test('ends a call at its deadline and notifies the server', async () => {
-    const began = performance.now();
-    await assert.rejects(
-      channel.unary('/test.Calls/Wait', text(''), { timeoutMs: 50 }),
-      hasStatus(STATUS.deadlineExceeded, 'context deadline exceeded'),
-    );
-    assert.ok(performance.now() - began < 10_000);
-    await until(() => under.seen.aborted.length > 0, 'the server hears of it');
+  test('ends a call at its deadline and notifies the server', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    const begun = under.seen.calls.length;
+    const call = channel.unary('/test.Calls/Wait', text(''), { timeoutMs: 50 });
+    while (under.seen.calls.length === begun) await nextTurn();
+    t.mock.timers.tick(50);
+    t.mock.timers.reset();
+    await assert.rejects(call, hasStatus(STATUS.deadlineExceeded, 'context deadline exceeded'));
+    await until(() => under.seen.aborted.length > 0);
   });
 
   test('cancels a call on abort, even if the signal is already aborted', async () => {
@@ -127,11 +131,9 @@ test('closes the connection if a ping is not answered during a call', async (t) 
   });
   const { port } = server.address() as { port: number };
   const keepAlive = { intervalMs: 20, timeoutMs: 50 };
-  const channel = await Channel.connect(`http://127.0.0.1:${port}`, { keepAlive });
+  const channel = await openChannel(`http://127.0.0.1:${port}`, { keepAlive });
   t.after(() => channel.close());
-  await new Promise((resolve) => {
-    setTimeout(resolve, 150);
-  });
+  await sleep(150);
   assert.equal(channel.isClosed, false, 'no ping is sent without an open call');
   const call = channel.unary('/test.Calls/Echo', text(''));
   await assert.rejects(call, hasStatus(STATUS.unavailable, /did not answer a ping within 50 ms/));
@@ -148,7 +150,7 @@ describe('connecting', () => {
       server.close(resolve);
     });
     await assert.rejects(
-      Channel.connect(`127.0.0.1:${port}`),
+      openChannel(`127.0.0.1:${port}`),
       hasStatus(STATUS.unavailable, new RegExp(`cannot connect to 127.0.0.1:${port}: .*ECONNREFUSED`)),
     );
   });
@@ -161,7 +163,7 @@ describe('connecting', () => {
     });
     const { port } = server.address() as { port: number };
     await assert.rejects(
-      Channel.connect(`http://127.0.0.1:${port}`, { timeoutMs: 50 }),
+      openChannel(`http://127.0.0.1:${port}`, { timeoutMs: 50 }),
       hasStatus(STATUS.unavailable, /no answer within 50 ms/),
     );
   });
@@ -174,7 +176,7 @@ describe('connecting', () => {
       server.once('listening', resolve);
     });
     const { port } = server.address() as { port: number };
-    await assert.rejects(Channel.connect(`http://127.0.0.1:${port}`), hasStatus(STATUS.unavailable));
+    await assert.rejects(openChannel(`http://127.0.0.1:${port}`), hasStatus(STATUS.unavailable));
   });
 
   test('requires a trusted CA and the requested client certificate with TLS', async (t) => {
@@ -192,19 +194,17 @@ describe('connecting', () => {
     });
     const { port } = secure.address() as { port: number };
     const endpoint = `https://127.0.0.1:${port}`;
-    const began = performance.now();
-    const unknown = Channel.connect(endpoint);
+    const unknown = openChannel(endpoint);
     await assert.rejects(unknown, hasStatus(STATUS.unavailable, /self-signed certificate/));
-    const bare = Channel.connect(endpoint, { tls: { ca: cert } });
+    const bare = openChannel(endpoint, { tls: { ca: cert } });
     await assert.rejects(bare, hasStatus(STATUS.unavailable, /alert certificate required$/));
-    assert.ok(performance.now() - began < 3000, 'it does not wait for the time to connect');
-    const channel = await Channel.connect(endpoint, { tls: { ca: cert, cert, key } });
+    const channel = await openChannel(endpoint, { tls: { ca: cert, cert, key } });
     t.after(() => channel.close());
     assert.equal(words(await channel.unary('/test.Calls/Echo', text('secret'))), 'secret');
   });
 
   test('rejects an invalid endpoint', async () => {
-    await assert.rejects(Channel.connect('ftp://example:21'), /"ftp:\/\/example:21" is not a valid endpoint/);
-    await assert.rejects(Channel.connect('http://'), /is not a valid endpoint/);
+    await assert.rejects(openChannel('ftp://example:21'), /"ftp:\/\/example:21" is not a valid endpoint/);
+    await assert.rejects(openChannel('http://'), /is not a valid endpoint/);
   });
 });

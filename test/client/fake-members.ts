@@ -8,6 +8,7 @@ import { API, type MethodName } from '../../src/rpc/api.ts';
 import type { StreamHandler, UnaryHandler } from '../../src/rpc/handler-types.ts';
 import { startRpcServer } from '../../src/rpc/http2-server.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 
 /** An endpoint that refuses connections. */
 export const DOWN = 'http://127.0.0.1:1';
@@ -99,7 +100,7 @@ export function clientOf(
   options: Partial<ClientOptions> = {},
 ): Client {
   const endpoints = members.map((member) => (typeof member === 'string' ? member : member.endpoint));
-  const client = new Client({ endpoints, dialTimeoutMs: 60_000, ...options });
+  const client = new Client({ endpoints, dialTimeoutMs: NEVER_MS, ...options });
   t.after(() => client.close());
   return client;
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { Channel } from '../../src/client/channel.ts';
+import type { Channel } from '../../src/client/channel.ts';
 import { logIn } from '../../src/client/login.ts';
 import { authenticateRequest, authenticateResponse } from '../../src/format/proto/auth-service.ts';
 import type { UnaryHandler } from '../../src/rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import { openChannel } from '../support/channel.ts';
 import { startSnapshotServer } from '../support/snapshot-server.ts';
 
 const USER = { name: 'root', password: 'secret' };
@@ -14,7 +15,7 @@ async function channelTo(t: TestContext, authenticate: UnaryHandler): Promise<Ch
     '/etcdserverpb.Auth/Authenticate': authenticate,
   });
   t.after(() => server.close({ graceMs: 0 }));
-  const channel = await Channel.connect(endpoint);
+  const channel = await openChannel(endpoint);
   t.after(() => channel.close());
   return channel;
 }

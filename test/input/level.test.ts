@@ -153,7 +153,7 @@ test('detects a running server by the LevelDB lock', async (t) => {
   const lock = join(level, database, 'LOCK');
   writeFileSync(lock, '');
   // A single process, so that no child keeps the lock and the pipe after the kill.
-  const script = 'exec 9<"$0"; flock -x 9; echo locked; exec sleep 60';
+  const script = 'exec 9<"$0"; flock -x 9; echo locked; exec sleep 3600';
   const holder = spawn('sh', ['-c', script, lock], { stdio: ['ignore', 'pipe', 'ignore'] });
   t.after(() => holder.kill('SIGKILL'));
   await once(holder.stdout, 'data');

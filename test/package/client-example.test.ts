@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { Client } from '../../src/client/client.ts';
 import { REPEATABLE } from '../../src/client/retry.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { serveAt } from '../support/served.ts';
@@ -15,7 +16,7 @@ const PAGE = readFileSync(join(projectRoot(), 'docs/client.md'), 'utf8');
 
 test('the example prints the keys of a prefix and their changes', async (t) => {
   const { server, endpoint } = await serveAt(join(scratch(t), 'data'));
-  const client = new Client({ endpoints: [endpoint] });
+  const client = new Client({ endpoints: [endpoint], dialTimeoutMs: NEVER_MS });
   const put = (key: string, value: string): Promise<unknown> =>
     client.call('Put', { key: Buffer.from(key), value: Buffer.from(value) });
   await put('app/a', '1');

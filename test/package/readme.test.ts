@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { argument } from '../../src/bytes/shell.ts';
-import { Channel } from '../../src/client/channel.ts';
+import { openChannel } from '../support/channel.ts';
 import { freePorts } from '../oracle/server.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { endGolden, runGolden } from '../support/golden.ts';
@@ -59,7 +59,7 @@ async function runServer(t: TestContext, line: string): Promise<void> {
     .map((word) => (word === 'backup.db' ? backup : word));
   const urls = ['--listen-client-urls=http://127.0.0.1:0', `--advertise-client-urls=http://${ENDPOINT}`];
   const { child, endpoint, ended } = await serveInChild(t, [...words, ...urls]);
-  const channel = await Channel.connect(endpoint);
+  const channel = await openChannel(endpoint);
   assert.equal((await readAll(channel)).size, 12);
   await channel.close();
   child.kill('SIGTERM');
@@ -75,14 +75,13 @@ async function runClients(t: TestContext, [server = '', ...clients]: readonly st
   const urls = [`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`];
   const serving = spawn(process.execPath, [...wordsOf(server), ...urls], { cwd, stdio: 'ignore' });
   const ended = once(serving, 'close');
-  const env = { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: '1m' };
+  const env = { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: '24h', ETCDCTL_DIAL_TIMEOUT: '24h' };
   let output = '';
   try {
     for (const line of clients) {
       const client = spawn(process.execPath, wordsOf(line), {
         env,
         stdio: ['ignore', 'pipe', 'inherit'],
-        timeout: 60_000,
       });
       client.stdout.setEncoding('utf8').on('data', (text: string) => {
         output += text;

@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http1Server } from '../../src/rpc/http1.ts';
 import { DEFAULT_LIMITS } from '../../src/rpc/limits.ts';
 import { ServerStats } from '../../src/rpc/stats.ts';
-import { until } from './server-under-test.ts';
+import { freezeTime, NEVER_MS } from '../support/fake-time.ts';
+import { until } from '../support/wait.ts';
 
 interface Under {
   stats: ServerStats;
@@ -16,11 +18,16 @@ interface Under {
 async function listen(
   t: TestContext,
   handler: (request: IncomingMessage, response: ServerResponse) => void,
-  { requestTimeoutMs = 60_000, connectionsMax = 10 } = {},
+  { connectionsMax = 10 } = {},
 ): Promise<Under> {
   const stats = new ServerStats();
   const http1 = new Http1Server({
-    limits: { ...DEFAULT_LIMITS, headerListSizeMax: 2048, requestTimeoutMs },
+    limits: {
+      ...DEFAULT_LIMITS,
+      headerListSizeMax: 2048,
+      handshakeTimeoutMs: NEVER_MS,
+      requestTimeoutMs: NEVER_MS,
+    },
     stats,
     handler,
     isFull: () => stats.http1 >= connectionsMax,
@@ -47,29 +54,29 @@ const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
 
 test('disconnects a client that never reads, but not one that reads slowly', async (t) => {
   const answer = Buffer.alloc(16 << 20);
-  // Longer than a busy machine is likely to stall.
-  const requestTimeoutMs = 2500;
-  const { stats, dial } = await listen(t, (_, response) => response.end(answer), { requestTimeoutMs });
-  const deaf = dial(GET);
-  deaf.pause();
-  const pour = await listen(
-    t,
-    (_, response) => {
-      // On Node 24, a write to a closed socket fails before `response.destroyed` is set.
-      const more = (error?: Error | null): void => {
-        if (!error) response.write(Buffer.alloc(1 << 20), more);
-      };
-      more();
-    },
-    { requestTimeoutMs },
-  );
-  const slow = pour.dial(GET);
-  // Read so slowly that data is always pending.
-  const reading = setInterval(() => slow.resume().once('data', () => slow.pause()), 5);
-  t.after(() => clearInterval(reading));
-  await until(() => stats.refused.unread_replies === 1, 'it is given up');
-  await until(() => stats.http1 === 0, 'and forgotten');
-  await new Promise((resolve) => setTimeout(resolve, requestTimeoutMs + 300));
+  const pass = freezeTime(t);
+  const { stats, dial } = await listen(t, (_, response) => response.end(answer));
+  dial(GET).pause();
+  let writes = 0;
+  const pour = await listen(t, (_, response) => {
+    // On Node 24, a write to a closed socket fails before `response.destroyed` is set.
+    const more = (error?: Error | null): void => {
+      writes++;
+      if (!error) response.write(Buffer.alloc(1 << 20), more);
+    };
+    more();
+  });
+  const slow = pour.dial(GET).pause();
+  slow.on('data', () => slow.pause());
+  await until(() => stats.http1 === 1 && writes > 0);
+  for (let round = 0; round < 5 || stats.refused.unread_replies === 0; round++) {
+    // Read so little that data is always pending.
+    for (const before = writes; writes === before; await nextTurn()) slow.resume();
+    await pass(NEVER_MS / 2);
+    assert.equal(pour.stats.refused.unread_replies, 0);
+  }
+  assert.equal(stats.refused.unread_replies, 1);
+  await until(() => stats.http1 === 0);
   assert.equal(pour.stats.http1, 1);
 });
 
@@ -84,7 +91,7 @@ test('refuses and counts excess connections and oversized headers', async (t) =>
   const [answer] = (await once(first, 'data')) as [Buffer];
   assert.match(answer.toString(), /^HTTP\/1\.1 431 /);
   assert.equal(stats.refused.headers, 1);
-  await until(() => stats.http1 === 0, 'it is closed');
+  await until(() => stats.http1 === 0);
 });
 
 test('sends no error response once a response has begun', async (t) => {
@@ -108,9 +115,9 @@ test('serves pipelined requests one at a time', async (t) => {
     heard += chunk.toString();
   });
   for (let i = 0; i < 3; i++) {
-    await until(() => open.length === i + 1, 'its turn');
+    await until(() => open.length === i + 1);
     open[i]!.end(`answer ${i};`);
   }
-  await until(() => heard.includes('answer 2;'), 'all are answered');
+  await until(() => heard.includes('answer 2;'));
   assert.equal(open.length, 3);
 });

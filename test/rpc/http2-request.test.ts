@@ -8,8 +8,8 @@ import type { BodyAccount } from '../../src/rpc/http-call.ts';
 import { startRpcServer } from '../../src/rpc/http2-server.ts';
 import type { Limits } from '../../src/rpc/limits.ts';
 import type { ServerStats } from '../../src/rpc/stats.ts';
+import { until } from '../support/wait.ts';
 import { listenTls } from '../server/gateway/tls-port.ts';
-import { until } from './server-under-test.ts';
 
 const MB = 1 << 20;
 
@@ -55,7 +55,7 @@ test('postpones requests until the client reads earlier responses', async (t) =>
   const session = dial(0);
   await once(session, 'remoteSettings');
   const streams = Array.from({ length: 10 }, () => asked(session));
-  await until(() => stats.postponed === 8, 'the others wait');
+  await until(() => stats.postponed === 8);
   assert.equal(stats.replyBytes, 2 * MB);
   assert.equal(stats.heldBytes >= 2 * MB, true);
   session.settings({ initialWindowSize: MB });
@@ -66,17 +66,17 @@ test('postpones requests until the client reads earlier responses', async (t) =>
       assert.equal(bytes, MB);
     }),
   );
-  await until(() => stats.replyBytes === 0 && stats.postponed === 0, 'nothing is held');
+  await until(() => stats.replyBytes === 0 && stats.postponed === 0);
 });
 
 test('counts an unfinished response as queued bytes', async (t) => {
   const { stats, dial } = await start(t, (_, response) => void response.write(Buffer.alloc(MB)), {});
   const session = dial(0);
   const stream = asked(session);
-  await until(() => stats.queuedBytes === MB, 'it is seen');
+  await until(() => stats.queuedBytes === MB);
   assert.equal(stats.replyBytes, 0);
   stream.close(constants.NGHTTP2_CANCEL);
-  await until(() => stats.queuedBytes === 0, 'it is gone');
+  await until(() => stats.queuedBytes === 0);
 });
 
 test('disconnects a client that does not read when the server is over its limit', async (t) => {
@@ -86,16 +86,16 @@ test('disconnects a client that does not read when the server is over its limit'
   const { stats, dial } = await start(t, answer, { heldBytesMax: MB });
   const session = dial(0);
   asked(session);
-  await until(() => stats.replyBytes === MB, 'it is held');
+  await until(() => stats.replyBytes === MB);
   stats.answerBytes += MB;
   const { now } = performance;
   performance.now = () => now.call(performance) + 20_000;
   t.mock.timers.tick(1000);
   performance.now = now;
-  await until(() => session.destroyed, 'it is closed');
+  await until(() => session.destroyed);
   assert.equal(stats.refused.unread_replies, 1);
   stats.answerBytes -= MB;
-  await until(() => stats.replyBytes === 0, 'nothing is held');
+  await until(() => stats.replyBytes === 0);
   t.mock.timers.tick(1000);
   assert.equal(stats.heldBytes, 0);
 });
@@ -112,7 +112,7 @@ test('closes a connection whose request bodies exceed its share', async (t) => {
     const stream = session.request({ ':method': 'POST', ':path': '/' }).on('error', () => {});
     stream.write(Buffer.alloc(MB / 2));
   }
-  await until(() => session.destroyed, 'it is closed');
+  await until(() => session.destroyed);
   assert.equal(stats.refused.unfinished_requests, 1);
-  await until(() => stats.heldBytes === 0, 'nothing is held');
+  await until(() => stats.heldBytes === 0);
 });

@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
 import { connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
-import { request } from 'node:http';
+import { Agent, request, type ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { Channel } from '../../src/client/channel.ts';
 import { startRpcServer } from '../../src/rpc/http2-server.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import { openChannel } from '../support/channel.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 import { scratch } from '../support/scratch.ts';
-import { serverUnderTest, text, type UnderTest, until, words } from './server-under-test.ts';
+import { until } from '../support/wait.ts';
+import { serverUnderTest, text, type UnderTest, words } from './server-under-test.ts';
 
 interface RawReply {
   headers: IncomingHttpHeaders;
@@ -181,16 +184,22 @@ describe('a call on the wire', () => {
     assert.deepEqual([logged[0]?.['method'], logged[0]?.['error']], ['/test.Calls/Break', 'a slip']);
   });
 
-  test('is aborted by the server at its deadline', async () => {
-    const began = performance.now();
+  test('is aborted by the server at its deadline', async (t) => {
+    t.mock.method(performance, 'now', () => 0);
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    const begun = under.seen.calls.length;
     const waiting = rawCall(
       under,
       { ':path': '/test.Calls/Wait', 'grpc-timeout': '40m' },
       { body: framed(text('')) },
     );
+    while (under.seen.calls.length === begun) await nextTurn();
+    t.mock.timers.tick(39);
+    assert.equal(under.seen.calls[begun]!.signal.aborted, false);
+    t.mock.timers.tick(1);
+    t.mock.timers.reset();
     const { headers } = await waiting;
     assert.deepEqual([headers['grpc-status'], headers['grpc-message']], ['4', 'context deadline exceeded']);
-    assert.ok(performance.now() - began >= 39);
     assert.equal((under.seen.aborted.at(-1) as RpcError).status, STATUS.deadlineExceeded);
     const stream = await rawCall(under, { ':path': '/test.Streams/Wait', 'grpc-timeout': '10m' });
     assert.equal(stream.headers['grpc-status'], '4');
@@ -204,7 +213,7 @@ describe('a call on the wire', () => {
     await assert.rejects(channel.unary('/test.Calls/Fail', text('x')));
     await assert.rejects(channel.unary('/no.Service/No', text('x')));
     const { stats } = other.server;
-    await until(() => stats.streams === 0, 'all streams are closed');
+    await until(() => stats.streams === 0);
     assert.deepEqual([stats.connections, stats.connectionsTotal, stats.resets], [1, 1, 0]);
   });
 });
@@ -218,21 +227,21 @@ describe('the end of a call', () => {
       const stream = channel.stream(path);
       const begun = under.seen.calls.length;
       stream.send(text(''));
-      await until(() => under.seen.calls.length > begun, 'the call arrives');
+      await until(() => under.seen.calls.length > begun);
       const ended = under.seen.aborted.length;
       stream.cancel();
-      await until(() => under.seen.aborted.length > ended, 'the handler hears of it');
+      await until(() => under.seen.aborted.length > ended);
       assert.equal((under.seen.aborted.at(-1) as RpcError).status, STATUS.cancelled);
     }
     assert.equal(under.server.stats.resets, 2);
     const begun = under.seen.calls.length;
     const lost = channel.stream('/test.Streams/Wait');
-    await until(() => under.seen.calls.length > begun, 'the call arrives');
+    await until(() => under.seen.calls.length > begun);
     await channel.close();
     await assert.rejects(lost.receive(), RpcError);
-    await until(() => under.seen.aborted.length === 3, 'the handler hears of the loss');
+    await until(() => under.seen.aborted.length === 3);
     assert.equal(under.server.stats.resets, 2);
-    await until(() => under.server.stats.connections === 0, 'the connection is forgotten');
+    await until(() => under.server.stats.connections === 0);
   });
 });
 
@@ -260,9 +269,7 @@ describe('a port', () => {
     const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
     for (const piece of [preface.slice(0, 2), preface.slice(2, 20), preface.slice(20)]) {
       socket.write(piece, 'latin1');
-      await new Promise((resolve) => {
-        setTimeout(resolve, 10);
-      });
+      await sleep(10);
     }
     socket.write(Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]));
     const first = await new Promise<Buffer>((resolve) => {
@@ -284,7 +291,7 @@ describe('a port', () => {
       [`unix:${path}`, /^local$/],
       [`127.0.0.1:${server.ports[1]}`, /^127\.0\.0\.1:\d+$/],
     ] as const) {
-      const channel = await Channel.connect(endpoint);
+      const channel = await openChannel(endpoint);
       t.after(() => channel.close());
       assert.match(words(await channel.unary('/test.Calls/Peer', text(''))), peer);
     }
@@ -311,8 +318,8 @@ describe('closing', () => {
     const stream = channel.stream('/test.Streams/Echo');
     stream.send(text('one'));
     assert.equal(words(await stream.receive()), 'one');
-    const closed = under.server.close({ graceMs: 5000 });
-    await until(() => channel.isClosed, 'the client receives GOAWAY');
+    const closed = under.server.close({ graceMs: NEVER_MS });
+    await until(() => channel.isClosed);
     await assert.rejects(channel.unary('/test.Calls/Echo', text('')), RpcError);
     await assert.rejects(under.connect(), RpcError);
     stream.send(text('two'));
@@ -329,39 +336,34 @@ describe('closing', () => {
       t.after(() => under.end());
       const channel = await under.connect();
       const stream = channel.stream('/test.Streams/Wait');
-      await until(() => under.seen.calls.length === 1, 'the call arrives');
+      await until(() => under.seen.calls.length === 1);
       const began = performance.now();
-      const closed = under.server.close({ graceMs: isHurried ? 60_000 : 100 });
+      const closed = under.server.close({ graceMs: isHurried ? NEVER_MS : 100 });
       if (isHurried) void under.server.close({ graceMs: 0 });
       await closed;
       const tookMs = performance.now() - began;
-      assert.ok(isHurried ? tookMs < 10_000 : tookMs >= 99 && tookMs < 10_000, `${tookMs} ms`);
+      assert.ok(isHurried || tookMs >= 99, `${tookMs} ms`);
       await assert.rejects(stream.receive(), RpcError);
-      await until(() => under.seen.aborted.length === 1, 'the handler hears of it');
+      await until(() => under.seen.aborted.length === 1);
     }
   });
 
   test('waits for an HTTP/1.1 request, but not for an idle keep-alive connection', async (t) => {
-    let requests = 0;
-    const under = await serverUnderTest({
-      http1: (_, response) => {
-        requests++;
-        setTimeout(() => response.end('done'), 100);
-      },
-    });
+    const open: ServerResponse[] = [];
+    const under = await serverUnderTest({ http1: (_, response) => void open.push(response) });
     t.after(() => under.end());
     const answered = new Promise<string>((resolve, reject) => {
-      request({ port: under.port, host: '127.0.0.1', headers: { connection: 'keep-alive' } }, (response) => {
+      request({ port: under.port, host: '127.0.0.1', agent: new Agent({ keepAlive: true }) }, (response) => {
         response.setEncoding('utf8').on('data', resolve);
       })
         .on('error', reject)
         .end();
     });
-    await until(() => requests === 1, 'it arrives');
-    const closed = under.server.close({ graceMs: 10_000 });
+    await until(() => open.length === 1);
+    const closed = under.server.close({ graceMs: NEVER_MS });
+    await sleep(100);
+    open[0]!.end('done');
     assert.equal(await answered, 'done');
-    const began = performance.now();
     await closed;
-    assert.ok(performance.now() - began < 5000);
   });
 });

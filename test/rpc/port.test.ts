@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { serverUnderTest, text, until, words } from './server-under-test.ts';
+import { freezeTime } from '../support/fake-time.ts';
+import { until } from '../support/wait.ts';
+import { serverUnderTest, text, words } from './server-under-test.ts';
 
 test('closes a connection that does not identify its protocol in time', async (t) => {
   const under = await serverUnderTest({ limits: { handshakeTimeoutMs: 50 } });
@@ -16,11 +18,13 @@ test('closes a connection that does not identify its protocol in time', async (t
   let closed = 0;
   for (const socket of sockets) socket.on('close', () => closed++);
   for (const socket of sockets) socket.resume();
-  await until(() => closed === 3, 'all are closed');
+  await until(() => closed === 3);
   assert.equal(under.server.stats.refused.handshake, 3);
 });
 
 test('closes an HTTP/1.1 connection whose headers time out', async (t) => {
+  // Only Node's header timeout runs, so the port cannot close the connection before it has read from it.
+  freezeTime(t);
   const under = await serverUnderTest({ limits: { handshakeTimeoutMs: 50 } });
   t.after(() => under.end());
   const socket = connect(under.port, '127.0.0.1');
@@ -34,9 +38,9 @@ test('closes an HTTP/1.1 connection whose headers time out', async (t) => {
     isClosed = true;
   });
   socket.write('GET /version HTTP/1.1\r\nX-Slow: ');
-  await until(() => isClosed, 'it is closed');
+  await until(() => isClosed);
   assert.match(answer, /^HTTP\/1.1 408 /);
-  await until(() => under.server.stats.http1 === 0, 'the server has let go of it');
+  await until(() => under.server.stats.http1 === 0);
 });
 
 test('refuses connections over the limit until another one closes', async (t) => {
@@ -46,7 +50,7 @@ test('refuses connections over the limit until another one closes', async (t) =>
   await assert.rejects(under.connect());
   assert.equal(under.server.stats.refused.connections, 1);
   await channels[0]!.close();
-  await until(() => under.server.stats.connections === 1, 'the server has seen it go');
+  await until(() => under.server.stats.connections === 1);
   const channel = await under.connect();
   assert.equal(words(await channel.unary('/test.Calls/Echo', text('room'))), 'room');
 });

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { releaseReplyBuffer, takeReplyBuffer } from '../../src/rpc/reply-buffers.ts';
 import { frames } from '../../src/rpc/framing.ts';
+import { until } from '../support/wait.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, RawClient, resetFrame } from './raw-client.ts';
-import { serverUnderTest, text, until } from './server-under-test.ts';
+import { serverUnderTest, text } from './server-under-test.ts';
 
 test('reuses a released buffer once, and never a buffer of other origin', () => {
   const size = 300_000;
@@ -35,10 +36,10 @@ test('reuses the buffer of a reply that was sent, but not of one that is unread 
     callFrame(1, PATH),
     encodeFrame(FRAME.data, FLAG.endStream, 1, Buffer.concat(frames([text('')]))),
   );
-  await until(() => deaf.of(FRAME.data).length > 0, 'a part is sent');
+  await until(() => deaf.of(FRAME.data).length > 0);
   await channel.unary(PATH, text(''));
   deaf.write(resetFrame(1));
-  await until(() => stats.streams === 0, 'both calls have ended');
+  await until(() => stats.streams === 0);
   const spares = [takeReplyBuffer(700_000).buffer, takeReplyBuffer(700_000).buffer];
   assert.deepEqual(
     taken.map((buffer) => spares.includes(buffer)),

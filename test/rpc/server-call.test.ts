@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Stream } from '../../src/rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import { NEVER_MS, untilSteady } from '../support/fake-time.ts';
+import { until } from '../support/wait.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, PREFACE, RawClient } from './raw-client.ts';
-import { serverUnderTest, text, until, words } from './server-under-test.ts';
+import { serverUnderTest, text, words } from './server-under-test.ts';
 
 test('shutdown immediately ends waiting calls and calls without a request', async (t) => {
   const under = await serverUnderTest({ waiting: ['/test.Streams/Wait', '/test.Calls/Wait'] });
@@ -18,10 +20,8 @@ test('shutdown immediately ends waiting calls and calls without a request', asyn
     assert.rejects(call, (error) => error instanceof RpcError && error.status === STATUS.unavailable),
   );
   const working = channel.unary('/test.Calls/Later', text('done'));
-  await until(() => under.seen.calls.length === 3, 'the calls arrive');
-  const began = performance.now();
-  await under.server.close({ graceMs: 60_000 });
-  assert.ok(performance.now() - began < 10_000);
+  await until(() => under.seen.calls.length === 3);
+  await under.server.close({ graceMs: NEVER_MS });
   await Promise.all(calls);
   assert.equal(words(await working), 'done');
   assert.equal(under.seen.aborted.length, 2);
@@ -40,10 +40,8 @@ test('shutdown resets a waiting call whose client does not read', async (t) => {
   t.after(() => under.end());
   const channel = await under.connect();
   const stream = channel.stream(path);
-  await until(() => sentBytes > 512 * 1024, 'it is stalled');
-  const began = performance.now();
-  await under.server.close({ graceMs: 60_000 });
-  assert.ok(performance.now() - began < 10_000, `${performance.now() - began} ms`);
+  await until(() => sentBytes > 512 * 1024);
+  await under.server.close({ graceMs: NEVER_MS });
   stream.cancel();
 });
 
@@ -55,16 +53,18 @@ test('delivers a status that is queued behind unread data', async (t) => {
   const window = Buffer.from([0x7f, 0xff, 0, 0]);
   const settings = encodeFrame(FRAME.settings, 0, 0, Buffer.from([0, 4, 0x7f, 0xff, 0xff, 0xff]));
   client.write(PREFACE, settings, encodeFrame(FRAME.windowUpdate, 0, 0, window));
+  const { stats } = under.server;
   const size = Buffer.from(String(32 << 20));
   const request = Buffer.concat([Buffer.from([0, 0, 0, 0, size.length]), size]);
   client.socket.pause();
   client.write(callFrame(1, '/test.Calls/Zeros'), encodeFrame(FRAME.data, FLAG.endStream, 1, request));
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await until(() => stats.replyBytes > 0);
+  await untilSteady(() => client.socket.bytesRead);
   // The client does not half-close this call.
   client.write(callFrame(3, '/test.Calls/Fail'), encodeFrame(FRAME.data, 0, 3, request));
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await untilSteady(() => stats.streams);
   client.socket.resume();
   const ofCall = (type: number): boolean => client.of(type).some(({ stream }) => stream === 3);
-  await until(() => ofCall(FRAME.resetStream), 'the stream is reset');
+  await until(() => ofCall(FRAME.resetStream));
   assert.ok(ofCall(FRAME.headers), 'and before that, the status');
 });

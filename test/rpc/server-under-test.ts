@@ -1,9 +1,12 @@
 /** A server on a free port with methods for testing the transport. */
 import assert from 'node:assert/strict';
-import { Channel, type ChannelOptions } from '../../src/client/channel.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Channel, ChannelOptions } from '../../src/client/channel.ts';
 import { type RpcServer, type ServerOptions, startRpcServer } from '../../src/rpc/http2-server.ts';
 import type { Call, Methods } from '../../src/rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import { openChannel } from '../support/channel.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 
 export const text = (words: string): Uint8Array => Buffer.from(words);
 export const words = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
@@ -46,9 +49,7 @@ function methods(seen: Seen): Methods {
       '/test.Calls/Echo': (request) => request,
       '/test.Calls/Later': async (request, call) => {
         note(call);
-        await new Promise((resolve) => {
-          setTimeout(resolve, 5);
-        });
+        await sleep(5);
         return request;
       },
       '/test.Calls/Wait': (_, call) => {
@@ -100,6 +101,7 @@ export async function serverUnderTest(options: Partial<ServerOptions> = {}): Pro
     listen: { host: '127.0.0.1', port: 0 },
     http1: (request, response) => response.end(`http/1.1 ${request.url}`),
     ...options,
+    limits: { handshakeTimeoutMs: NEVER_MS, ...options.limits },
     methods: [methods(seen), ...(options.methods ?? [])],
   });
   const channels: Channel[] = [];
@@ -111,7 +113,7 @@ export async function serverUnderTest(options: Partial<ServerOptions> = {}): Pro
     endpoint,
     port,
     connect: async (options) => {
-      const channel = await Channel.connect(endpoint, options);
+      const channel = await openChannel(endpoint, options);
       channels.push(channel);
       return channel;
     },
@@ -127,8 +129,6 @@ export async function until(condition: () => boolean, what: string, limitMs = 20
   const deadline = performance.now() + limitMs;
   while (!condition()) {
     assert.ok(performance.now() < deadline, `${what} within ${limitMs} ms`);
-    await new Promise((resolve) => {
-      setTimeout(resolve, 5);
-    });
+    await sleep(5);
   }
 }

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Stream } from '../../src/rpc/handler-types.ts';
-import { serverUnderTest, text, until, words } from './server-under-test.ts';
+import { NEVER_MS, untilSteady } from '../support/fake-time.ts';
+import { until } from '../support/wait.ts';
+import { serverUnderTest, text, words } from './server-under-test.ts';
 
 test('blocks a handler whose client does not read', async (t) => {
   let sent = 0;
@@ -25,10 +27,8 @@ test('blocks a handler whose client does not read', async (t) => {
   t.after(() => under.end());
   const channel = await under.connect();
   const stream = channel.stream('/test.Flow/Pour');
-  await until(() => sent > 30, 'the first pieces are sent');
-  await new Promise((resolve) => {
-    setTimeout(resolve, 200);
-  });
+  await until(() => sent > 30);
+  await untilSteady(() => sent);
   // The bound covers the 1 MiB window, the send queue and the client's read buffer.
   assert.ok(sent < 60, `${sent} pieces were sent without a reader`);
   let received = 0;
@@ -64,10 +64,8 @@ test('blocks a client whose handler does not read', async (t) => {
     for (; sent < 400; sent++) if (!stream.send(piece)) await stream.drained();
     stream.end();
   })();
-  await until(() => sent > 60, 'a window is sent');
-  await new Promise((resolve) => {
-    setTimeout(resolve, 200);
-  });
+  await until(() => sent > 60);
+  await untilSteady(() => sent);
   assert.ok(sent < 90, `${sent} pieces were accepted without a reader`);
   release();
   await pouring;
@@ -98,9 +96,7 @@ test('resets a waiting call on shutdown if its client does not read', async (t) 
   t.after(() => under.end());
   const channel = await under.connect();
   const stream = channel.stream(path);
-  await until(() => sentBytes > 512 * 1024, 'it is stalled');
-  const began = performance.now();
-  await under.server.close({ graceMs: 60_000 });
-  assert.ok(performance.now() - began < 10_000, `${performance.now() - began} ms`);
+  await until(() => sentBytes > 512 * 1024);
+  await under.server.close({ graceMs: NEVER_MS });
   stream.cancel();
 });

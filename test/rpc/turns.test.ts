@@ -17,11 +17,12 @@ import { Gateway } from '../../src/server/gateway/gateway.ts';
 import { RequestStats } from '../../src/server/monitor/stats.ts';
 import { kvService } from '../../src/server/services/kv.ts';
 import { rangeStreamService } from '../../src/server/services/range-stream.ts';
+import { until } from '../support/wait.ts';
 import { MemoryCore } from '../server/memory-core.ts';
 import { OPEN_ACCESS } from '../server/open-access.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, RawClient, resetFrame } from './raw-client.ts';
-import { serverUnderTest, text, until } from './server-under-test.ts';
+import { serverUnderTest, text } from './server-under-test.ts';
 
 const [RANGE, TXN, STREAM] = ['Range', 'Txn', 'RangeStream'].map((name) => `/etcdserverpb.KV/${name}`) as [
   string,
@@ -110,7 +111,7 @@ for (const [path, message] of LARGE_CALLS) {
   test(`${path}: 400 calls and their resets in one write cost less than one read`, async (t) => {
     const { stats, seen, dial } = await start(t);
     dial().write(...idsOf(400).flatMap((id) => [call(id, path, message), resetFrame(id)]));
-    await until(() => stats.resets === 400 && stats.postponed === 0, 'all calls are gone');
+    await until(() => stats.resets === 400 && stats.postponed === 0);
     assert.ok(seen.records < RECORDS, `${seen.records} records`);
     assert.equal(stats.turns.heldBytes, 0);
   });
@@ -118,7 +119,7 @@ for (const [path, message] of LARGE_CALLS) {
   test(`${path}: a connection reads at most three slices per iteration of the event loop`, async (t) => {
     const { seen, dial } = await start(t);
     dial().write(...idsOf(8).map((id) => call(id, path, message)));
-    await until(() => seen.records >= 2 * RECORDS, 'the reads proceed');
+    await until(() => seen.records >= 2 * RECORDS);
     assert.ok(seen.iterationMax <= 3 * SLICE_RECORDS, `${seen.iterationMax} records`);
   });
 }
@@ -126,7 +127,7 @@ for (const [path, message] of LARGE_CALLS) {
 test('reads of one large value take turns too', async (t) => {
   const { stats, seen, dial } = await start(t);
   dial().write(...idsOf(100).map((id) => call(id, RANGE, rangeRequest.encode({ key: text('k1') }))));
-  await until(() => stats.replyBytes > 100 * VALUE_BYTES, 'all are answered');
+  await until(() => stats.replyBytes > 100 * VALUE_BYTES);
   assert.ok(seen.iterationMax <= 2 * SLICE_RECORDS, `${seen.iterationMax} records`);
 });
 
@@ -142,7 +143,7 @@ test('answers another client beside 100 large reads, and drops them when they ar
   reader.write(...idsOf(100).map(resetFrame));
   while (stats.resets < 100) await nextTurn();
   const { records } = seen;
-  await until(() => stats.postponed === 0, 'nothing waits');
+  await until(() => stats.postponed === 0);
   await other.unary(RANGE, SMALL);
   assert.deepEqual([seen.records, stats.replyBytes, stats.turns.heldBytes], [records, 0, 0]);
 });
@@ -160,7 +161,7 @@ test('a small read overtakes the large reads of its own connection', async (t) =
 test('connections get equal turns, however many reads they have queued', async (t) => {
   const { stats, seen, dial } = await start(t);
   const [greedy, modest] = [dial(), dial()];
-  await until(() => stats.connections === 2, 'both are connected');
+  await until(() => stats.connections === 2);
   greedy.write(...idsOf(20).map((id) => call(id)));
   modest.write(call(1));
   while (modest.of(FRAME.headers).length === 0) await nextTurn();
@@ -172,18 +173,18 @@ test('30 clients whose deadline passes leave no work behind', async (t) => {
   const { stats, seen } = served;
   // An unread reply fills the memory, so that the other reads wait until their deadline.
   const deaf = served.dial().write(call(1));
-  await until(() => stats.replyBytes > 0, 'the memory is full');
+  await until(() => stats.replyBytes > 0);
   const channels = await Promise.all(idsOf(30).map(() => served.connect()));
   const expected = { status: STATUS.deadlineExceeded };
   await Promise.all(
     channels.map((one) => assert.rejects(one.unary(RANGE, LARGE, { timeoutMs: 100 }), expected)),
   );
-  await until(() => stats.streams === 1, 'the calls are gone');
+  await until(() => stats.streams === 1);
   await channels[0]!.unary(RANGE, SMALL);
   const { records } = seen;
   assert.ok(records <= RECORDS + 30 * SLICE_RECORDS, `${records} records`);
   deaf.socket.destroy();
-  await until(() => stats.replyBytes === 0, 'the memory is free');
+  await until(() => stats.replyBytes === 0);
   await channels[0]!.unary(RANGE, LARGE);
   assert.equal(seen.records, records + RECORDS);
 });
@@ -192,10 +193,10 @@ test('does no work for a client that leaves 100 large reads behind', async (t) =
   const served = await start(t, { heldBytesMax: 32 * MB });
   const { stats, seen } = served;
   const reader = served.dial().write(...idsOf(100).map((id) => call(id)));
-  await until(() => stats.replyBytes > 8 * MB, 'its share is used');
+  await until(() => stats.replyBytes > 8 * MB);
   const { records } = seen;
   reader.socket.destroy();
-  await until(() => stats.connections === 0 && stats.streams === 0, 'it has left');
+  await until(() => stats.connections === 0 && stats.streams === 0);
   await (await served.connect()).unary(RANGE, SMALL);
   assert.deepEqual(
     [seen.records, stats.postponed, stats.replyBytes, stats.turns.heldBytes],
@@ -217,11 +218,11 @@ test('counts the request of a read that waits for memory', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const served = await start(t, { heldBytesMax: 2 * MB });
   served.dial().write(call(1));
-  await until(() => served.stats.replyBytes > 0, 'the memory is full');
+  await until(() => served.stats.replyBytes > 0);
   const { records } = served.seen;
   const request = rangeRequest.encode({ ...ALL, rangeEnd: text('l'.repeat(15_000)) });
   served.dial().write(call(1, RANGE, request));
-  await until(() => served.seen.records > records, 'the read has begun');
+  await until(() => served.seen.records > records);
   t.mock.timers.tick(1000);
   assert.ok(served.stats.requestBytes > request.length, `${served.stats.requestBytes} bytes`);
 });

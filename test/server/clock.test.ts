@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { MONOTONIC_CLOCK } from '../../src/server/clock.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 
 test('advances, runs a timer when it is due and skips a cancelled timer', async () => {
   const start = MONOTONIC_CLOCK.now();
@@ -18,7 +19,7 @@ test('advances, runs a timer when it is due and skips a cancelled timer', async 
 
 test('does not keep the process alive', () => {
   const url = new URL('../../src/server/clock.js', import.meta.url);
-  const script = `(await import(${JSON.stringify(url.href)})).MONOTONIC_CLOCK.after(60_000, () => {})`;
-  const { status } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { timeout: 20_000 });
+  const script = `(await import(${JSON.stringify(url.href)})).MONOTONIC_CLOCK.after(${NEVER_MS}, () => {})`;
+  const { status } = spawnSync(process.execPath, ['--input-type=module', '-e', script]);
   assert.equal(status, 0);
 });

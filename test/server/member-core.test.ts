@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import type { RangeResponse } from '../../src/format/proto/kvpb.ts';
@@ -12,9 +11,11 @@ import { STATUS } from '../../src/rpc/status.ts';
 import { MemberCore, type MemberCoreOptions } from '../../src/server/member-core.ts';
 import { Stats } from '../../src/server/monitor/stats.ts';
 import { answerRange } from '../../src/store/apply/range.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { beginAll, openAt, rememberingLog } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
+import { until } from '../support/wait.ts';
 import { failingDisk, readLog } from './raft-log/log-fixture.ts';
 
 type OpenOptions = Parameters<typeof openAt>[1];
@@ -41,8 +42,8 @@ async function begin(
     commitChangesMax: 10_000,
     requestSizeMax: 1000,
     waitingBytesMax: 1 << 20,
-    requestTimeoutMs: 7000,
-    warningApplyMs: 1000,
+    requestTimeoutMs: NEVER_MS,
+    warningApplyMs: NEVER_MS,
     onFailure: (error) => failures.push(error),
     stats,
     ...over,
@@ -57,14 +58,6 @@ const has = (core: MemberCore, key: string): boolean => core.keys.has(Buffer.fro
 function valuesOf(core: MemberCore): RangeResponse['kvs'] {
   const request = rangeRequest.encode({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
   return answerRange(core.keys, rangeRequest.decode(request)).kvs as RangeResponse['kvs'];
-}
-
-async function until(isTrue: () => boolean, what: string): Promise<void> {
-  for (let i = 0; i < 3000; i++) {
-    if (isTrue()) return;
-    await delay(10);
-  }
-  assert.fail(what);
 }
 
 async function assertGood(dataDir: string): Promise<void> {
@@ -150,7 +143,7 @@ test('resumes an unfinished compaction and removes old records', async (t) => {
   assert.ok(first.applier.keys.pending);
   await first.release();
   const { core, said } = await begin(t, dataDir);
-  await until(() => said.some(({ message }) => message === 'finished scheduled compaction'), 'it ends');
+  await until(() => said.some(({ message }) => message === 'finished scheduled compaction'));
   assert.equal([...core.backend.scan('key')].length, 7, 'revisions 25 to 31');
   const { compacted } = await core.propose({ compaction: { revision: 31n } });
   await compacted;
@@ -162,7 +155,10 @@ test('resumes an unfinished compaction and removes old records', async (t) => {
 test('reports a failed sync once, stops writing and keeps acknowledged writes', async (t) => {
   const dataDir = join(scratch(t), 'data');
   const { disk, failNext } = failingDisk();
-  const { core, failures } = await begin(t, dataDir, { open: { disk }, core: { commitIntervalMs: 100_000 } });
+  const { core, failures } = await begin(t, dataDir, {
+    open: { disk },
+    core: { commitIntervalMs: NEVER_MS },
+  });
   await core.propose(put('kept'));
   failNext('data sync', new ToolError('io.failed', 'fsync: input/output error'));
   const lost = await Promise.allSettled([core.propose(put('lost')), core.propose(put('lost too'))]);
@@ -183,7 +179,7 @@ test('reports a failed sync once, stops writing and keeps acknowledged writes', 
 test('releases the directory even if the disk is full at shutdown', async (t) => {
   const dataDir = join(scratch(t), 'data');
   const { disk, failNext } = failingDisk();
-  const { core } = await begin(t, dataDir, { open: { disk }, core: { commitIntervalMs: 100_000 } });
+  const { core } = await begin(t, dataDir, { open: { disk }, core: { commitIntervalMs: NEVER_MS } });
   await core.propose(put('kept'));
   failNext('write', new ToolError('io.no-space', 'write: no space left on device'));
   await core.stop().catch(() => {});
@@ -196,7 +192,7 @@ test('releases the directory even if the disk is full at shutdown', async (t) =>
 test('commits the database automatically and counts slow applies', async (t) => {
   const { core, stats } = await begin(t, join(scratch(t), 'data'), { core: { warningApplyMs: -1 } });
   await core.propose(put('a'));
-  await until(() => stats.disk.backendCommit.count > 0, 'the change is committed');
+  await until(() => stats.disk.backendCommit.count > 0);
   assert.equal(core.backend.pendingCount, 0);
   assert.equal(stats.writes.slowApplies, 1);
   assert.ok(stats.disk.walFsync.count > 0);

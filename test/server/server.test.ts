@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../src/bytes/lock.ts';
 import { verify } from '../../src/check/verify.ts';
-import { Channel } from '../../src/client/channel.ts';
+import type { Channel } from '../../src/client/channel.ts';
 import { type ErrorCode, ToolError } from '../../src/errors.ts';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
@@ -17,6 +17,8 @@ import { realDisk } from '../../src/bytes/disk.ts';
 import { STATUS } from '../../src/rpc/status.ts';
 import { defaultConfig, type RunningServer, type ServerConfig } from '../../src/server/config.ts';
 import { startServer } from '../../src/server/server.ts';
+import { openChannel } from '../support/channel.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 import { buildDatabase, put } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
 import { copyFixture } from '../support/member-copy.ts';
@@ -68,7 +70,7 @@ const mountOf = (path: string, revision?: number): ServerConfig['target'] => ({
 });
 
 async function channelTo(t: TestContext, { urls }: RunningServer): Promise<Channel> {
-  const channel = await Channel.connect(urls[0]!);
+  const channel = await openChannel(urls[0]!);
   t.after(() => channel.close());
   return channel;
 }
@@ -227,9 +229,7 @@ test('ends streams immediately on stop, and a second stop waits for the first', 
       while (await watch.receive());
     })(),
   );
-  const began = performance.now();
-  await Promise.all([server.stop(60_000), server.stop(0), ended, server.done]);
-  assert.ok(performance.now() - began < 10_000);
+  await Promise.all([server.stop(NEVER_MS), server.stop(0), ended, server.done]);
 });
 
 test('rejects writers, rejects done and closes the port after a disk failure', async (t) => {

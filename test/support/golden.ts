@@ -26,7 +26,6 @@ import { isFull } from './tier.ts';
 /** Repository root, relative to `dist/test/support`. */
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const GOLDEN_FOLDER = join(ROOT, 'test', 'golden');
-const TIME_LIMIT_MS = 60_000;
 
 /** Environment variable that makes the test rewrite the golden files. Review the resulting diff. */
 export const GOLDEN_VARIABLE = 'ETCDKIT_GOLDEN';
@@ -170,7 +169,6 @@ async function runScript(script: string, scratch: string, programs: 'bin' | 'rea
     cwd: join(scratch, 'work'),
     env: { ...environment, PATH: path, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
     stdio: ['ignore', 'pipe', 'pipe', ...Array<'ignore'>(6).fill('ignore'), 'pipe'],
-    timeout: TIME_LIMIT_MS,
   });
   const result: Result = { stdout: '', stderr: '', exit: '' };
   for (const name of ['stdout', 'stderr'] as const) {

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { verify } from '../../src/check/verify.ts';
-import { Channel } from '../../src/client/channel.ts';
+import type { Channel } from '../../src/client/channel.ts';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { putRequest, rangeRequest } from '../../src/format/proto/rpcpb.ts';
@@ -13,9 +14,12 @@ import { defaultConfig, type RunningServer, type ServerConfig } from '../../src/
 import { startServer } from '../../src/server/server.ts';
 import { type Disk, realDisk } from '../../src/bytes/disk.ts';
 import { engineAt } from '../../src/store/backend/engine-name.ts';
+import { openChannel } from './channel.ts';
+import { NEVER_MS } from './fake-time.ts';
 import { BIN } from '../cli/program.ts';
 import { assertLevelSound } from './level-content.ts';
 import { rememberingLog } from './opened-member.ts';
+import { isFull } from './tier.ts';
 
 const NO_ROOM = 'etcdserver: mvcc: database space exceeded';
 const URL = 'http://127.0.0.1:0';
@@ -52,7 +56,16 @@ export async function serveAt(
   return { server, endpoint: server.urls[0]! };
 }
 
-export async function put(channel: Channel, key: string, value: string, timeoutMs = 10_000): Promise<void> {
+/** Calls have a deadline only in `test:full`, because a busy machine can exceed it. */
+const PUT_TIMEOUT_MS = isFull ? 10_000 : NEVER_MS;
+const READ_TIMEOUT_MS = isFull ? 30_000 : NEVER_MS;
+
+export async function put(
+  channel: Channel,
+  key: string,
+  value: string,
+  timeoutMs = PUT_TIMEOUT_MS,
+): Promise<void> {
   const request = putRequest.encode({ key: Buffer.from(key), value: Buffer.from(value) });
   await channel.unary('/etcdserverpb.KV/Put', request, { timeoutMs });
 }
@@ -65,7 +78,7 @@ export async function readAll(channel: Channel, prefix = '\0'): Promise<Map<stri
       : `${prefix.slice(0, -1)}${String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)}`;
   const request = rangeRequest.encode({ key: Buffer.from(prefix), rangeEnd: Buffer.from(rangeEnd) });
   const { kvs } = rangeResponse.decode(
-    await channel.unary('/etcdserverpb.KV/Range', request, { timeoutMs: 30_000 }),
+    await channel.unary('/etcdserverpb.KV/Range', request, { timeoutMs: READ_TIMEOUT_MS }),
   );
   return new Map(
     kvs.map((bytes) => {
@@ -103,9 +116,9 @@ export class Writer {
         this.acknowledged.set(key, value);
       } catch (error) {
         this.errors.push(error);
-        await new Promise((resolve) => setTimeout(resolve, 2));
+        await sleep(2);
       }
-      if (this.#pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, this.#pauseMs));
+      if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
   }
 
@@ -141,7 +154,7 @@ export async function assertHolds(dataDir: string, acknowledged: ReadonlyMap<str
   await assertSound(dataDir);
   const { server, endpoint } = await serveAt(dataDir);
   try {
-    const channel = await Channel.connect(endpoint);
+    const channel = await openChannel(endpoint);
     assert.deepEqual(lost(await readAll(channel), acknowledged).slice(0, 5), []);
     await channel.close();
   } finally {

@@ -15,7 +15,8 @@ async function run(
 ): Promise<{ exitCode: number; stdout: string; stderr: string }> {
   const variables = {
     ETCDCTL_ENDPOINTS: served.endpoint,
-    ETCDCTL_COMMAND_TIMEOUT: '1m',
+    ETCDCTL_COMMAND_TIMEOUT: '24h',
+    ETCDCTL_DIAL_TIMEOUT: '24h',
     PATH: process.env['PATH']!,
     ...options.variables,
   };
@@ -72,8 +73,13 @@ describe('ctl', () => {
 
   test('names the reason for a missed deadline', async () => {
     const variables = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', ETCDCTL_COMMAND_TIMEOUT: '300ms' };
-    const { exitCode, stderr } = await run('ctl get a', { variables });
-    assert.equal(exitCode, 1);
+    let stderr: string;
+    // On a busy machine, the deadline can pass before the first attempt has failed.
+    do {
+      const ran = await run('ctl get a', { variables });
+      assert.equal(ran.exitCode, 1);
+      ({ stderr } = ran);
+    } while (stderr === 'Error: context deadline exceeded\n');
     assert.match(
       stderr,
       /^Error: context deadline exceeded\n {2}hint: the last attempt failed: .*127\.0\.0\.1:1/,

@@ -9,6 +9,7 @@ import { readParts } from '../../../src/format/archive/reader.ts';
 import { partsOf } from '../../support/archives.ts';
 import { Random } from '../../support/mutate.ts';
 import { scratch } from '../../support/scratch.ts';
+import { fullOnly } from '../../support/tier.ts';
 
 /** Spans several chunks, with incompressible and highly compressible sections. */
 const CONTENT = Buffer.concat([
@@ -73,17 +74,21 @@ test('returns the content of a gzip file, and reports truncation and damage', as
 test('stops when the signal is aborted', async (t) => {
   const path = join(scratch(t), 'input.gz');
   writeFileSync(path, gzipSync(Buffer.concat([CONTENT, CONTENT, CONTENT]), { level: 1 }));
-  const signal = AbortSignal.timeout(1);
+  const controller = new AbortController();
+  const { signal } = controller;
   const reading = async (): Promise<void> => {
     for await (const part of readParts(path, { report: () => assert.fail(), signal })) {
       // The delay lets the pacer check the signal.
-      for await (const _ of part.chunks) await setTimeout(10);
+      for await (const _ of part.chunks) {
+        controller.abort();
+        await setTimeout(25);
+      }
     }
   };
   await assert.rejects(reading(), { code: 'interrupted' });
 });
 
-test('inflates a bomb in constant memory', async (t) => {
+test('inflates a bomb in constant memory', { skip: fullOnly }, async (t) => {
   const path = join(scratch(t), 'bomb.gz');
   const size = 160 << 20;
   writeFileSync(path, gzipSync(Buffer.alloc(size), { level: 1 }));

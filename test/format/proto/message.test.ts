@@ -33,6 +33,7 @@ import * as v2pb from '../../../src/format/proto/v2pb.ts';
 import * as walpb from '../../../src/format/proto/walpb.ts';
 import { arbitraryMessage } from '../../support/arbitrary-message.ts';
 import * as fc from '../../support/fast-check.ts';
+import { isFull } from '../../support/tier.ts';
 
 const TABLES: Record<string, object> = {
   raftpb,
@@ -260,7 +261,7 @@ test('decodes a message in very many pieces in linear time', () => {
   for (let at = 0; at < bytes.length; at += 4) bytes.set([0x0a, 0x02, 0x78, 0x01], at);
   const began = performance.now();
   const { leader } = proclaimRequest.decode(bytes);
-  assert.ok(performance.now() - began < 4000);
+  if (isFull) assert.ok(performance.now() - began < 4000);
   assert.equal(proclaimRequest.encode({ leader }).length, pieces * 2 + 4);
 });
 

@@ -5,6 +5,7 @@ import { Writer } from '../../../src/bytes/writer.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { findFrame } from '../../../src/format/wal/resync.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
+import { isFull } from '../../support/tier.ts';
 
 /** Builds `count` records after `lead` bytes of noise, and returns the offsets of their frames. */
 function build(lead: number, count: number): { bytes: Uint8Array; offsets: number[] } {
@@ -47,5 +48,5 @@ test('gives up after many false frames', () => {
   const many = Buffer.concat(Array.from({ length: 3000 }, () => frame));
   const started = performance.now();
   assert.equal(findFrame(new MemorySource(Buffer.concat([many, build(0, 3).bytes])), 0), undefined);
-  assert.ok(performance.now() - started < 5000);
+  if (isFull) assert.ok(performance.now() - started < 5000);
 });

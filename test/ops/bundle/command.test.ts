@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { CommandInput, commandOutput } from '../../../src/ops/bundle/command.ts';
 import { scratch } from '../../support/scratch.ts';
+import { until } from '../../support/wait.ts';
 
 const CHUNK = Buffer.alloc(256 << 10, 'x');
 
@@ -41,8 +42,9 @@ test('throws if a command fails, exits early or does not exist', async () => {
 
 test('throws if a command leaves any input unread', async () => {
   const input = new CommandInput('sleep 0.05');
-  await input.write(CHUNK.subarray(0, 1000));
-  await assert.rejects(input.finish(), { message: /ended before it had read everything/ });
+  // The command may exit before or after the write.
+  const sending = input.write(CHUNK.subarray(0, 1000)).then(() => input.finish());
+  await assert.rejects(sending, { message: /ended before it had read everything/ });
 });
 
 test('terminates all descendants of a discarded command before its input ends', async (t) => {
@@ -57,7 +59,7 @@ test('terminates all descendants of a discarded command before its input ends', 
     const controller = new AbortController();
     const input = new CommandInput(command, { signal: controller.signal });
     await input.write(CHUNK);
-    while (!existsSync(`${path}.part`)) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => existsSync(`${path}.part`));
     controller.abort();
     await assert.rejects(input.finish(), { code: 'interrupted' });
     await input.discard();
@@ -84,7 +86,7 @@ test('throws if a stopped command exits with 0', async () => {
   await assert.rejects(reading(), { code: 'interrupted' });
 });
 
-test('stops a command when the reader returns early', { timeout: 10_000 }, async () => {
+test('stops a command when the reader returns early', async () => {
   for await (const piece of commandOutput('yes')) {
     assert.equal(piece[0], 'y'.charCodeAt(0));
     break;

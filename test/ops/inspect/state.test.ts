@@ -130,7 +130,7 @@ test('reads a copy of a locked database, unaffected by later writes', async () =
   const live = join(folder, 'live');
   cpSync(join(memberDir('3.6'), '..'), live, { recursive: true });
   const database = join(live, 'member', 'snap', 'db');
-  const holder = spawn('flock', ['-x', database, 'sh', '-c', 'echo locked; sleep 30'], {
+  const holder = spawn('flock', ['-x', database, 'sh', '-c', 'echo locked; sleep 3600'], {
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
   });

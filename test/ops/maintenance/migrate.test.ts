@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { identityOf, writersOf } from '../../../src/bytes/open-file-holders.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
@@ -32,6 +31,7 @@ import {
   runMigrate as run,
 } from '../../support/migration.ts';
 import { scratch } from '../../support/scratch.ts';
+import { until } from '../../support/wait.ts';
 
 const BLOCKED = 'migrate.blocked';
 const DOWN = [
@@ -206,7 +206,7 @@ test('force behaves like etcdutl and reports the consequences', async (t) => {
 
 test('does not change a database that is in use', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
-  const child = spawn('flock', [databaseOf(dataDir), '-c', 'echo held; sleep 60'], {
+  const child = spawn('flock', [databaseOf(dataDir), '-c', 'echo held; sleep 3600'], {
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
   });
@@ -223,7 +223,7 @@ test('detects an etcd that waits for the lock, before and after the rename', asy
   const open = (): void => {
     const { stdout } = spawnSync(
       'sh',
-      ['-c', 'exec 3<>"$1"; sleep 60 >/dev/null 2>&1 & echo $!', 'sh', database],
+      ['-c', 'exec 3<>"$1"; sleep 3600 >/dev/null 2>&1 & echo $!', 'sh', database],
       { encoding: 'utf8' },
     );
     pids.push(Number(stdout));
@@ -243,7 +243,7 @@ test('detects an etcd that waits for the lock, before and after the rename', asy
   assert.equal(readDatabaseSchema(database).storageVersion, '3.6.0');
   await assert.rejects(run(dataDir, '3.7'), { code: 'lock.held' });
   end();
-  while (writersOf(identityOf(database)!).length > 0) await delay(5);
+  await until(() => writersOf(identityOf(database)!).length === 0);
   await run(dataDir, '3.7');
 });
 

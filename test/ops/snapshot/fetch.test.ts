@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/ops/context.ts';
@@ -12,6 +13,7 @@ import type { RpcServer } from '../../../src/rpc/http2-server.ts';
 import type { Stream } from '../../../src/rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { selfSigned } from '../../support/authority.ts';
+import { untilSteady } from '../../support/fake-time.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 import { BLOB_SIZE, sendBackup, startSnapshotServer } from '../../support/snapshot-server.ts';
@@ -112,25 +114,23 @@ test('reports an error status with the endpoint, before or during the stream', a
 });
 
 test('reports a lost connection and leaves no file', async (t) => {
-  const server = await given(t, async (stream) => {
+  const server: Given = await given(t, async (stream) => {
     await send(stream, DATABASE, DIGEST, BLOB_SIZE);
+    await untilSteady(() => stream.queuedBytes);
+    await server.server.close({ graceMs: 0 });
     await new Promise(() => {});
   });
-  setTimeout(() => void server.server.close({ graceMs: 0 }), 100);
   await assertRefused(server, { code: 'rpc.status', message: /127\.0\.0\.1/ });
 });
 
 test('waits for a slow server until it is interrupted', async (t) => {
   const slow = await given(t, async (stream) => {
-    await new Promise((resolve) => {
-      setTimeout(resolve, 300);
-    });
+    await sleep(300);
     await send(stream, DATABASE, DIGEST);
   });
   await fetchSnapshot(slow.options, plainContext());
-  const stuck = await given(t, () => new Promise(() => {}));
   const interrupt = new AbortController();
-  setTimeout(() => interrupt.abort(), 50);
+  const stuck = await given(t, () => new Promise(() => interrupt.abort()));
   await assertRefused(stuck, { code: 'interrupted' }, plainContext({ signal: interrupt.signal }));
 });
 

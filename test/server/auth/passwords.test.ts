@@ -9,6 +9,7 @@ import { ToolError } from '../../../src/errors.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { Passwords, type PasswordsOptions } from '../../../src/server/auth/passwords.ts';
 import { projectRoot } from '../../support/project.ts';
+import { fullOnly } from '../../support/tier.ts';
 import { FakeClock } from '../fake-clock.ts';
 
 const CALL = { username: 'alice' };
@@ -215,7 +216,7 @@ test('fails every job if the worker cannot start', async () => {
   }
 });
 
-test('does not block the event loop while hashing', async () => {
+test('does not block the event loop while hashing', { skip: fullOnly }, async () => {
   const { passwords } = bench();
   await passwords.hash('pass', 4, CALL);
   let turnCount = 0;
@@ -235,7 +236,6 @@ test('starts under node -e and does not keep the process alive', () => {
     clearInterval(alive);`;
   const { status, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
     encoding: 'utf8',
-    timeout: 20_000,
   });
   assert.equal(status, 0, stderr);
   assert.match(stdout, /^\$2a\$04\$/);

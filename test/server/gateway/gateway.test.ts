@@ -15,6 +15,7 @@ import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { Gateway, type GatewayOptions } from '../../../src/server/gateway/gateway.ts';
 import type { EndpointHandler } from '../../../src/server/monitor/http-exchange.ts';
 import { listenHttp } from '../../../src/server/monitor/http-listener.ts';
+import { untilSteady } from '../../support/fake-time.ts';
 import { keptLog } from '../monitor/healthy-view.ts';
 import { ask } from '../monitor/http-client.ts';
 import { IDENTITY, listenTls } from './tls-port.ts';
@@ -197,9 +198,7 @@ test('applies backpressure in both directions to a client that does not read', a
     await new Promise((resolve) => {
       setImmediate(resolve);
     });
-  await new Promise((resolve) => {
-    setTimeout(resolve, 100);
-  });
+  await untilSteady(() => sentCount);
   assert.ok(sentCount < 5000, `${sentCount} of 5000 were sent`);
   assert.ok(queuedMax < 200_000, `${queuedMax} bytes were queued`);
   assert.ok(written < 5000);

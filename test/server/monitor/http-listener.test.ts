@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
 import { listenHttp } from '../../../src/server/monitor/http-listener.ts';
 import { scratch } from '../../support/scratch.ts';
+import { until } from '../../support/wait.ts';
 import { ask } from './http-client.ts';
 
 test('reports the bound port and releases it on close', async () => {
@@ -35,19 +36,25 @@ test('listens on a Unix socket', async (t) => {
 });
 
 test('closes idle connections immediately and busy ones after the grace period', async (t) => {
+  let isBusy = false;
   const listener = await listenHttp('http://127.0.0.1:0', (request, response) => {
     if (request.url === '/quick') response.end();
+    else isBusy = true;
   });
   const agent = new Agent({ keepAlive: true });
   t.after(() => agent.destroy());
   const [quick] = await once(get(`${listener.url}/quick`, { agent }), 'response');
+  const idleClosed = once(quick.socket, 'close');
   quick.resume();
   await once(quick, 'end');
   const socket = connect(Number(new URL(listener.url).port), '127.0.0.1');
   socket.on('error', () => {});
   socket.write('GET /slow HTTP/1.1\r\nHost: x\r\n\r\n');
-  await once(socket, 'connect');
-  const began = performance.now();
-  await listener.close(200);
-  assert.ok(performance.now() - began < 5000);
+  await until(() => isBusy);
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const closing = listener.close(200);
+  await idleClosed;
+  assert.equal(socket.closed, false);
+  t.mock.timers.tick(200);
+  await closing;
 });

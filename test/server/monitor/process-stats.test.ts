@@ -6,7 +6,9 @@ import { readProcess } from '../../../src/server/monitor/process-stats.ts';
 test(
   'reads process statistics from the system',
   { skip: existsSync('/proc/self') ? false : 'no /proc here' },
-  () => {
+  (t) => {
+    t.mock.method(Date, 'now', () => 1_700_000_000_000);
+    t.mock.method(process, 'uptime', () => 12.5);
     const before = readProcess();
     const file = openSync('/dev/null', 'r');
     const after = readProcess();
@@ -15,6 +17,6 @@ test(
     assert.ok(after.openFilesMax >= after.openFiles);
     assert.ok(after.cpuSeconds > 0 && after.cpuSeconds >= before.cpuSeconds);
     assert.ok(after.virtualBytes >= after.residentBytes && after.residentBytes > 1e6);
-    assert.ok(Math.abs(after.startSeconds - (Date.now() / 1000 - process.uptime())) < 1);
+    assert.equal(after.startSeconds, 1_700_000_000 - 12.5);
   },
 );

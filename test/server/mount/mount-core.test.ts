@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { compactionResponse, deleteRangeResponse } from '../../../src/format/proto/kvpb.ts';
 import { compactionRequest, deleteRangeRequest, leaseGrantRequest } from '../../../src/format/proto/rpcpb.ts';
 import { leaseGrantResponse } from '../../../src/format/proto/lease-service.ts';
@@ -103,7 +104,7 @@ test('keeps many changes consistent across commits', async (t) => {
     const [key, value] = [`many/${String(i % 40).padStart(2, '0')}`, `${i}`];
     expected[key] = value;
     await mounted.put(key, value);
-    if (i % 100 === 50) await new Promise((resolve) => setTimeout(resolve, 120));
+    if (i % 100 === 50) await sleep(120);
   }
   assert.deepEqual(await mounted.all(), ordered(expected));
 });

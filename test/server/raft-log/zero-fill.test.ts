@@ -7,6 +7,7 @@ import { type Disk, realDisk } from '../../../src/bytes/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { ZeroFill } from '../../../src/server/raft-log/zero-fill.ts';
 import { scratch } from '../../support/scratch.ts';
+import { until } from '../../support/wait.ts';
 
 const MIB = 1 << 20;
 
@@ -23,13 +24,6 @@ function emptyFile(
 }
 
 const allocatedBytes = (path: string): number => statSync(path).blocks * 512;
-
-async function until(isMet: () => boolean): Promise<void> {
-  for (let left = 3000; !isMet(); left--) {
-    assert.ok(left > 0, 'it takes too long');
-    await delay(10);
-  }
-}
 
 test('fills and syncs a whole preallocated file', async (t) => {
   const { disk, fd, path } = emptyFile(t, 20 * MIB);

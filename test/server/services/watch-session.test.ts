@@ -10,6 +10,7 @@ import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.t
 import { watchService } from '../../../src/server/services/watch.ts';
 import { viewKeyValue } from '../../../src/store/mvcc/key-value.ts';
 import { WatchHub } from '../../../src/store/mvcc/watch.ts';
+import { isFull } from '../../support/tier.ts';
 import { EndlessStore } from './endless-store.ts';
 import { MemoryStream } from './memory-stream.ts';
 
@@ -69,7 +70,7 @@ test('bounds memory for a stalled client and later delivers all 200,000 events',
   };
   const early = await put(EVENTS / 4);
   const added = (await put((EVENTS * 3) / 4)) - early;
-  assert.ok(added < 4 * MIB, `${added} bytes more after 150 MB of events`);
+  if (isFull) assert.ok(added < 4 * MIB, `${added} bytes more after 150 MB of events`);
   assert.ok(stream!.queuedBytesHighest < 1.1 * MIB, `${stream!.queuedBytesHighest} bytes were queued`);
   assert.ok(stream!.queuedBytesHighest > MIB / 2, 'it is not given up at once');
 

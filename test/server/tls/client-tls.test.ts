@@ -7,12 +7,13 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk.ts';
-import { Channel } from '../../../src/client/channel.ts';
 import { ServerStats } from '../../../src/rpc/stats.ts';
-import type { RunningServer, ServerConfig } from '../../../src/server/config.ts';
+import { defaultConfig, type RunningServer, type ServerConfig } from '../../../src/server/config.ts';
 import { type ClientTlsOptions, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';
 import { writePair } from '../../support/authority.ts';
+import { openChannel } from '../../support/channel.ts';
+import { NEVER_MS } from '../../support/fake-time.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
 import { put, readAll, serveAt } from '../../support/served.ts';
@@ -26,7 +27,8 @@ async function serveSecurely(t: TestContext, change: Partial<ServerConfig> = {})
   writeFileSync(trustedCaFile, authority.cert);
   const clientTls: TlsInfo = { ...NO_TLS, ...writePair(folder, 'server', serverIdentity), trustedCaFile };
   const listenClientUrls = ['https://127.0.0.1:0'];
-  const config = { listenClientUrls, clientTls, ...change };
+  const clients = { ...defaultConfig().clients, handshakeTimeoutMs: NEVER_MS };
+  const config = { listenClientUrls, clientTls, clients, ...change };
   const { server } = await serveAt(join(folder, 'data'), config);
   t.after(() => server.stop(0).catch(() => {}));
   return server;
@@ -44,7 +46,7 @@ async function ask(url: string, options: RequestOptions = {}): Promise<{ code: n
 test('serves gRPC and HTTP over TLS and counts rejected clients', async (t) => {
   const server = await serveSecurely(t, { hostWhitelist: ['elsewhere'] });
   const [url] = server.urls;
-  const channel = await Channel.connect(url!, { tls: channelTls(good) });
+  const channel = await openChannel(url!, { tls: channelTls(good) });
   await put(channel, 'a', 'b');
   assert.deepEqual([...(await readAll(channel))], [['a', 'b']]);
   await channel.close();
@@ -65,7 +67,7 @@ test('serves plain and TLS URLs together, with HTTP on separate URLs', async (t)
     listenClientHttpUrls: [`unixs://${web}`],
     listenMetricsUrls: [`unixs://${metrics}`],
   });
-  const plain = await Channel.connect(server.urls[0]!);
+  const plain = await openChannel(server.urls[0]!);
   await put(plain, 'a', 'b');
   await plain.close();
   const local = { checkServerIdentity: () => undefined };
@@ -83,14 +85,11 @@ test('does not wait for pending handshakes on stop', async (t) => {
   const half = connect(Number(new URL(server.urls[0]!).port), '127.0.0.1').on('error', () => {});
   await once(half, 'connect');
   half.write(Buffer.from([0x16, 3, 1]));
-  await new Promise((resolve) => {
-    setTimeout(resolve, 50);
-  });
+  // The server accepts connections in order, so it has the first one once it answers the second.
+  await ask(`${server.urls[0]}/version`);
   const closed = once(half, 'close');
-  const began = performance.now();
-  await server.stop(5000);
+  await server.stop(NEVER_MS);
   await closed;
-  assert.ok(performance.now() - began < 3000);
 });
 
 test('stores a generated certificate for a member but not for a mount', async (t) => {

@@ -7,6 +7,7 @@ import { readRevokedSerials, Revocations } from '../../../src/server/tls/revocat
 import { Authority } from '../../support/authority.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
+import { isFull } from '../../support/tier.ts';
 
 /** Encodes a DER element with a long-form length. */
 function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
@@ -53,7 +54,7 @@ test('reads a large list quickly', () => {
   const began = performance.now();
   const serials = readRevokedSerials(listOf(entries));
   assert.equal(serials.size, 200_000);
-  assert.ok(performance.now() - began < 5000);
+  if (isFull) assert.ok(performance.now() - began < 5000);
 });
 
 test('returns a set or throws CorruptError for any bytes', async () => {

@@ -10,6 +10,7 @@ import { ServerStats } from '../../../src/rpc/stats.ts';
 import { type ClientTls, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';
 import { Authority, type Identity, type Issued, writePair } from '../../support/authority.ts';
+import { NEVER_MS } from '../../support/fake-time.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
 import { serverUnderTest, type UnderTest } from '../../rpc/server-under-test.ts';
@@ -50,6 +51,7 @@ export async function secured(
     listenClientHttpUrls: [],
     listenMetricsUrls: [],
     dataDir: undefined,
+    handshakeTimeoutMs: NEVER_MS,
     stats: stats.handshakes,
     disk: realDisk(),
     log,

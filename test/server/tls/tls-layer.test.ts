@@ -9,17 +9,19 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
-import { Channel } from '../../../src/client/channel.ts';
 import type { Stream } from '../../../src/rpc/handler-types.ts';
 import { HandshakeStats } from '../../../src/rpc/secure.ts';
 import { Certificates } from '../../../src/server/tls/certificates.ts';
 import { NO_TLS } from '../../../src/server/tls/tls-info.ts';
 import { TlsLayer } from '../../../src/server/tls/tls-layer.ts';
 import { Authority, type Identity, type IssueOptions } from '../../support/authority.ts';
+import { openChannel } from '../../support/channel.ts';
+import { freezeTime, NEVER_MS, untilSteady } from '../../support/fake-time.ts';
 import { scratch } from '../../support/scratch.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
+import { until } from '../../support/wait.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, PREFACE, RawClient } from '../../rpc/raw-client.ts';
-import { serverUnderTest, text, until, words } from '../../rpc/server-under-test.ts';
+import { serverUnderTest, text, words } from '../../rpc/server-under-test.ts';
 import { authority, channelTls, knock, secured } from './secure-server.ts';
 
 const stranger = await Authority.create('a stranger');
@@ -110,8 +112,8 @@ test('passes the common name to calls only with client certificate auth', async 
     [true, await issued({}), ''],
   ] as const) {
     const { under, endpoint } = await secured(t, { isClientCertAuth });
-    const channel = await Channel.connect(endpoint, { tls: channelTls(client) });
-    assert.equal(words(await channel.unary('/test.Calls/Later', text('x'), { timeoutMs: 3000 })), 'x');
+    const channel = await openChannel(endpoint, { tls: channelTls(client) });
+    assert.equal(words(await channel.unary('/test.Calls/Later', text('x'))), 'x');
     assert.equal(under.seen.calls[0]?.commonName, expected);
     await channel.close();
   }
@@ -126,7 +128,7 @@ test('trusts an intermediate CA in the CA file', async (t) => {
 
 test('uses a renewed certificate for new connections and keeps open ones', async (t) => {
   const { under, endpoint, files } = await secured(t);
-  const channel = await Channel.connect(endpoint, { tls: channelTls(good) });
+  const channel = await openChannel(endpoint, { tls: channelTls(good) });
   const renewed = await authority.issue({ commonName: 'renewed', names: ['127.0.0.1'] });
   const shown = async (): Promise<string> => {
     const { port } = under;
@@ -142,7 +144,7 @@ test('uses a renewed certificate for new connections and keeps open ones', async
   assert.equal(await shown(), 'server');
   writeFileSync(files.keyFile, renewed.key);
   assert.equal(await shown(), 'renewed');
-  assert.equal(words(await channel.unary('/test.Calls/Echo', text('still'), { timeoutMs: 3000 })), 'still');
+  assert.equal(words(await channel.unary('/test.Calls/Echo', text('still'))), 'still');
   await channel.close();
 });
 
@@ -181,7 +183,8 @@ test('does not resume TLS sessions', async (t) => {
   }
 });
 
-test('times out and counts an incomplete handshake', async (t) => {
+/** Starts a server that accepts two connections, and opens two that stop within the handshake. */
+async function withPartialHandshakes(t: TestContext, timeoutMs: number) {
   const stats = new HandshakeStats();
   const { files } = await secured(t);
   const { log } = rememberingLog();
@@ -192,8 +195,7 @@ test('times out and counts an incomplete handshake', async (t) => {
     revocations: undefined,
     stats,
     log,
-    // Long enough to keep the partial handshakes open until a third client connects, and to finish a real one.
-    timeoutMs: 2500,
+    timeoutMs,
   });
   const under = await serverUnderTest({
     listen: { host: '127.0.0.1', port: 0, secure },
@@ -201,16 +203,23 @@ test('times out and counts an incomplete handshake', async (t) => {
   });
   t.after(() => under.end());
   const halves = [connect(under.port, '127.0.0.1'), connect(under.port, '127.0.0.1')];
-  for (const half of halves) {
-    half.on('error', () => {});
-    await once(half, 'connect');
-    half.write(Buffer.from([0x16, 3, 1]));
-  }
-  const one = connect(under.port, '127.0.0.1').on('error', () => {});
-  await once(one, 'close');
+  for (const half of halves) half.on('error', () => {}).write(Buffer.from([0x16, 3, 1]));
+  return { under, stats, halves };
+}
+
+test('times out and counts an incomplete handshake', async (t) => {
+  const { under, stats, halves } = await withPartialHandshakes(t, 50);
+  await until(() => halves.every((half) => half.closed) && under.server.stats.clientConnections === 0);
+  assert.equal(stats.refused.timeout, 2);
+});
+
+test('counts an incomplete handshake towards the connection limit', async (t) => {
+  const { under, halves } = await withPartialHandshakes(t, NEVER_MS);
+  await until(() => under.server.stats.clientConnections === 2);
+  assert.equal(await knock(under.port, good), 'refused');
   assert.equal(under.server.stats.refused.connections, 1);
-  await Promise.all(halves.map((half) => once(half, 'close')));
-  await until(() => stats.refused.timeout === 2, 'both are counted');
+  for (const half of halves) half.destroy();
+  await until(() => under.server.stats.clientConnections === 0);
   assert.equal(await knock(under.port, good), 'http/1.1 /knock');
 });
 
@@ -243,7 +252,7 @@ test('accepts TLS and plain connections on a mixed port', async (t) => {
   assert.equal(await knock(both.port, good), 'http/1.1 /knock');
   assert.equal(await knock(both.port), 'refused');
   const channel = await both.connect();
-  assert.equal(words(await channel.unary('/test.Calls/Echo', text('plain'), { timeoutMs: 3000 })), 'plain');
+  assert.equal(words(await channel.unary('/test.Calls/Echo', text('plain'))), 'plain');
 });
 
 test('serves plain requests and gRPC over HTTP/2 with TLS', async (t) => {
@@ -296,17 +305,19 @@ test('closes a TLS connection that nghttp2 silently abandoned, even with an open
   const { under } = await secured(t, {}, { limits: { muteProbeMs: 100 } });
   const hostile = await byHand(t, under.port);
   hostile.greet().write(callFrame(1, '/test.Streams/Wait'));
-  await until(() => under.seen.calls.length === 1, 'the call is open');
+  await until(() => under.seen.calls.length === 1);
   hostile.write(encodeFrame(FRAME.ping, 0, 0, Buffer.from([1, 2])));
-  await until(() => hostile.goaway !== undefined, 'nghttp2 says good-bye');
-  await until(() => under.server.stats.connections === 0, 'the connection is gone');
+  await until(() => hostile.goaway !== undefined);
+  await until(() => under.server.stats.connections === 0);
   assert.equal(under.seen.aborted.length, 1);
 });
 
 test('keeps the TLS connection of a client that pauses reading', async (t) => {
+  const pass = freezeTime(t);
+  let sent = 0;
   const total = 8 * 1024 * 1024;
   const pour = async (stream: Stream): Promise<void> => {
-    for (let sent = 0; sent < total; sent += 32 * 1024)
+    for (; sent < total; sent += 32 * 1024)
       if (!stream.send(new Uint8Array(32 * 1024))) await stream.drained();
   };
   const methods = [{ stream: { '/test.Flow/Pour': pour } }];
@@ -316,13 +327,14 @@ test('keeps the TLS connection of a client that pauses reading', async (t) => {
   client.write(PREFACE, settings, encodeFrame(FRAME.windowUpdate, 0, 0, Buffer.from([0x7f, 0xff, 0, 0])));
   client.socket.pause();
   client.write(callFrame(1, '/test.Flow/Pour', FLAG.endHeaders | FLAG.endStream));
-  await new Promise((resolve) => {
-    setTimeout(resolve, 3500);
-  });
+  await until(() => sent > 0);
+  await untilSteady(() => sent);
+  for (let second = 0; second < 5; second++) await pass();
+  assert.equal(under.server.stats.refused.silence, 0);
   assert.equal(under.server.stats.connections, 1);
   client.socket.resume();
   const received = (): number => client.of(FRAME.data).reduce((sum, { payload }) => sum + payload.length, 0);
-  await until(() => received() === total + (total / (32 * 1024)) * 5, 'everything has come', 20_000);
+  await until(() => received() === total + (total / (32 * 1024)) * 5);
 });
 
 test('applies the ping limit to TLS connections', async (t) => {
@@ -330,14 +342,14 @@ test('applies the ping limit to TLS connections', async (t) => {
   const ping = encodeFrame(FRAME.ping, 0, 0, Buffer.from('12345678'));
   const hostile = await byHand(t, under.port);
   hostile.greet().write(ping, ping, ping, ping);
-  await until(() => hostile.isClosed, 'it is closed');
+  await until(() => hostile.isClosed);
   assert.equal(hostile.goaway?.text, 'too_many_pings');
 
   const client = await byHand(t, under.port);
   client.greet();
   for (const stream of [1, 3, 5, 7, 9]) {
     client.write(ping, callFrame(stream, '/test.Calls/Zeros', FLAG.endHeaders | FLAG.endStream));
-    await until(() => client.of(FRAME.headers).some((frame) => frame.stream === stream), 'it is answered');
+    await until(() => client.of(FRAME.headers).some((frame) => frame.stream === stream));
   }
   assert.equal(client.isClosed, false);
 });
@@ -364,8 +376,10 @@ test('sends GOAWAY to a client that exceeds a limit while a TLS write is in prog
   await once(socket, 'secureConnect');
   const ping = encodeFrame(FRAME.ping, 0, 0, Buffer.from('12345678'));
   hostile.greet();
-  socket.write(Buffer.concat([ping, ping, ping, ping, callFrame(1, '/test.Streams/Wait')]), () => raw.uncork());
-  await until(() => hostile.isClosed, 'it is closed');
+  socket.write(Buffer.concat([ping, ping, ping, ping, callFrame(1, '/test.Streams/Wait')]), () =>
+    raw.uncork(),
+  );
+  await until(() => hostile.isClosed);
   assert.equal(hostile.goaway?.text, 'too_many_pings');
   assert.equal(under.server.stats.refused.pings, 1);
   assert.deepEqual(under.seen.calls, [], 'a call after the violation is not dispatched');
