@@ -49,6 +49,8 @@ test('gives each renewal a third of the TTL, and throws when the TTL has passed'
 });
 
 test('fails over, and stops at once when the client is closed', async (t) => {
+  // The lease must not expire while the client connects.
+  t.mock.method(performance, 'now', () => 0);
   const member = await fakeMember(t, { LeaseKeepAlive: () => leaseKeepAliveResponse.encode({ ttl: 9000n }) });
   const client = clientOf(t, [DOWN, member]);
   const renewals = client.keepAlive(1n);
