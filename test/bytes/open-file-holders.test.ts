@@ -6,7 +6,7 @@ import test, { type TestContext } from 'node:test';
 import { identityOf, writersOf } from '../../src/bytes/open-file-holders.ts';
 import { scratch } from '../support/scratch.ts';
 
-const skip = existsSync('/proc/self/fdinfo') ? false : 'this system has no /proc';
+const skip = existsSync('/proc/self/fdinfo') ? false : 'needs Linux';
 
 /** Starts a process that opens the file with the given shell redirection. */
 async function opened(t: TestContext, path: string, redirection: '<' | '<>'): Promise<ChildProcess> {

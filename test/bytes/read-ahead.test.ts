@@ -18,7 +18,7 @@ function isOpen(path: string): boolean {
   });
 }
 
-const skip = process.platform === 'linux' ? false : 'this host has no /proc';
+const skip = process.platform === 'linux' ? false : 'needs Linux';
 
 test('closes its descriptor at the end of the file or when stopped', { skip }, async (t) => {
   const path = join(scratch(t), 'file');

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { argument } from '../../src/bytes/shell.ts';
 
-test('a shell parses a quoted word back to the original', { skip: process.platform === 'win32' }, () => {
+test('a shell parses a quoted word back to the original', () => {
   const words = [
     '/backups/etcd 1.db',
     "it's",

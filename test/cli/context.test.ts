@@ -62,9 +62,13 @@ test('aborts on the first signal and exits on the second', async () => {
   assert.deepEqual(await once(child, 'exit'), [130, null]);
 });
 
-test('shows no progress if stderr is not a terminal', { skip: process.stderr.isTTY }, () => {
-  const flags = { 'log-level': undefined, 'log-format': 'console' } as const;
-  const context = makeContext({ flags, style: { shapes: '3.6', program: 'etcdkit' }, caller: 'x' });
-  assert.equal(context.progress, undefined);
-  assert.equal(context.signal?.aborted, false);
-});
+test(
+  'shows no progress if stderr is not a terminal',
+  { skip: process.stderr.isTTY && 'stderr is a terminal' },
+  () => {
+    const flags = { 'log-level': undefined, 'log-format': 'console' } as const;
+    const context = makeContext({ flags, style: { shapes: '3.6', program: 'etcdkit' }, caller: 'x' });
+    assert.equal(context.progress, undefined);
+    assert.equal(context.signal?.aborted, false);
+  },
+);

@@ -28,7 +28,7 @@ for (const { name, path } of goldenFiles()) {
         if (!isWriting) assert.equal(expected, item.expected);
       });
     }
-    test('the file is in canonical form', { skip: isWriting }, () => {
+    test('the file is in canonical form', { skip: isWriting && 'the golden files are being written' }, () => {
       assert.equal(readFileSync(path, 'utf8'), formatGolden(cases));
     });
   });

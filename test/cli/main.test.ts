@@ -19,7 +19,7 @@ test('stops writing to a closed pipe and keeps the exit code', async () => {
   }
 });
 
-test('reports a full disk on stdout', { skip: !existsSync('/dev/full') }, () => {
+test('reports a full disk on stdout', { skip: !existsSync('/dev/full') && 'needs Linux' }, () => {
   const full = openSync('/dev/full', 'w');
   const result = spawnSync(process.execPath, [BIN, 'version'], {
     encoding: 'utf8',

@@ -11,7 +11,7 @@ import { fixture } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 
-const skip = (process.platform !== 'linux' || availableParallelism() === 1) && 'needs taskset and two cores';
+const skip = (process.platform !== 'linux' || availableParallelism() === 1) && 'needs two cores and taskset';
 const folder = scratch({ after });
 
 /** A module that reports each new worker on descriptor 3. */

@@ -6,9 +6,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { callFrame, encodeFrame, encodeHeaders, FLAG, FRAME, PREFACE, RawClient } from '../rpc/raw-client.ts';
-import { serverUnderTest, text, until, words } from '../rpc/server-under-test.ts';
+import { serverUnderTest, text, words } from '../rpc/server-under-test.ts';
 import { type Random, randomFor } from '../support/mutate.ts';
 import { SEED } from '../support/tier.ts';
+import { until } from '../support/wait.ts';
 
 const CONNECTIONS = 400;
 const FRAMES_MAX = 30;
@@ -83,5 +84,5 @@ test(`malformed frames leave the server intact, seed ${SEED}`, async (t) => {
     assert.equal(words(reply), `${number}`, `after connection ${number} of seed ${SEED}`);
   }
   const { stats } = under.server;
-  await until(() => stats.connections === 1 && stats.streams === 0, `all is let go of, seed ${SEED}`, 20_000);
+  await until(() => stats.connections === 1 && stats.streams === 0);
 });

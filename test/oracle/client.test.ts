@@ -8,8 +8,8 @@ import { decodeEvent, decodeKeyValue, prefixRange } from '../../src/client/kv.ts
 import { type Watch, WatchCanceledError } from '../../src/client/watch.ts';
 import type { WatchResponse } from '../../src/format/proto/watchpb.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
-import { until } from '../rpc/server-under-test.ts';
 import { scratch } from '../support/scratch.ts';
+import { until } from '../support/wait.ts';
 import { BUILT_VERSIONS, freeMemberPorts, skipReason, startAlone } from './etcd.ts';
 import { type Fault, FaultyCluster } from './faulty-cluster.ts';
 
@@ -91,16 +91,12 @@ class Load {
   /** Waits for further acknowledged writes, and until the watch has reached them. */
   async untilProgress(): Promise<void> {
     const wanted = this.acknowledged.size + 50;
-    await until(() => this.acknowledged.size >= wanted, 'writes succeed', WAIT_MS);
+    await until(() => this.acknowledged.size >= wanted);
     await this.untilWatched(this.#lastRevision);
   }
 
   async untilWatched(revision: number): Promise<void> {
-    await until(
-      () => this.problems.length > 0 || (this.watched.at(-1)?.[1] ?? 0) >= revision,
-      'the watch catches up',
-      WAIT_MS,
-    );
+    await until(() => this.problems.length > 0 || (this.watched.at(-1)?.[1] ?? 0) >= revision);
     assert.deepEqual(this.problems, []);
   }
 

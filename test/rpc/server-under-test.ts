@@ -1,5 +1,4 @@
 /** A server on a free port with methods for testing the transport. */
-import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Channel, ChannelOptions } from '../../src/client/channel.ts';
 import { type RpcServer, type ServerOptions, startRpcServer } from '../../src/rpc/http2-server.ts';
@@ -122,13 +121,4 @@ export async function serverUnderTest(options: Partial<ServerOptions> = {}): Pro
       await server.close({ graceMs: 0 });
     },
   };
-}
-
-/** Polls until `condition` holds. Fails after `limitMs`. */
-export async function until(condition: () => boolean, what: string, limitMs = 20_000): Promise<void> {
-  const deadline = performance.now() + limitMs;
-  while (!condition()) {
-    assert.ok(performance.now() < deadline, `${what} within ${limitMs} ms`);
-    await sleep(5);
-  }
 }

@@ -8,7 +8,7 @@ import { fixture, unpacked } from '../../support/fixtures.ts';
 import { BIN } from '../program.ts';
 
 const version = spawnSync('bash', ['-c', 'echo $BASH_VERSINFO'], { encoding: 'utf8' }).stdout ?? '';
-const skip = Number(version) >= 4 ? false : 'no bash 4 on this host';
+const skip = Number(version) >= 4 ? false : 'needs bash 4';
 
 /** Returns the candidates for the last word. */
 function complete(words: readonly string[], typed = words.join(' ')): string[] {

@@ -6,7 +6,7 @@ import { fishScript } from '../../../src/cli/completion/fish.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { BIN } from '../program.ts';
 
-const skip = spawnSync('fish', ['--version']).status === 0 ? false : 'no fish on this host';
+const skip = spawnSync('fish', ['--version']).status === 0 ? false : 'needs fish';
 
 /** Returns the candidates for the last word. */
 function complete(line: string): string[] {

@@ -6,7 +6,7 @@ import { zshScript } from '../../../src/cli/completion/zsh.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { BIN } from '../program.ts';
 
-const skip = spawnSync('zsh', ['--version']).status === 0 ? false : 'no zsh on this host';
+const skip = spawnSync('zsh', ['--version']).status === 0 ? false : 'needs zsh';
 
 /** Returns the candidates for the last word, or `FILES` for file completion. */
 function complete(...words: readonly string[]): string[] {

@@ -87,7 +87,7 @@ test('writes nothing without outputs, and throws if a file cannot be opened', ()
 
 test(
   'keeps running when the log disk is full',
-  { skip: existsSync('/dev/full') ? false : 'no /dev/full' },
+  { skip: existsSync('/dev/full') ? false : 'needs Linux' },
   () => {
     const module = JSON.stringify(new URL('../../../src/cli/serve/log.js', import.meta.url).href);
     const script = `

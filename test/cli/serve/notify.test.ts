@@ -25,8 +25,7 @@ print(told, flush=True)
 `;
 
 const runs = (program: string): boolean => spawnSync(program, ['--version']).status === 0;
-const missing = ['systemd-notify', 'python3'].filter((program) => !runs(program));
-const skip = missing.length > 0 ? `no ${missing.join(' and ')} on this host` : false;
+const skip = !['systemd-notify', 'python3'].every(runs) && 'needs systemd-notify and python3';
 
 test('sends readiness and the process id to the supervisor', { skip }, async (t) => {
   const socket = join(scratch(t), 'notify');

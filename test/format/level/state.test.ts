@@ -33,7 +33,7 @@ const openCount = (): number => readdirSync(DESCRIPTORS).length;
 
 test(
   'whatever happens, no file stays open',
-  { skip: existsSync(DESCRIPTORS) ? false : 'no /proc here' },
+  { skip: existsSync(DESCRIPTORS) ? false : 'needs Linux' },
   (t) => {
     const path = join(scratch(t), 'db');
     const before = openCount();

@@ -96,7 +96,7 @@ describe('a stopped member', () => {
   }
 });
 
-test('keeps the owner of the member', { skip: process.getuid?.() !== 0 }, async (t) => {
+test('keeps the owner of the member', { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
   const folder = scratch(t);
   const path = copyFixture(folder, '3.6');
   const [uid, gid] = [1234, 2345];

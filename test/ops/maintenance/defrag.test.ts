@@ -120,18 +120,22 @@ describe('to a new file', () => {
     assert.equal(statSync(output).mode & 0o777, 0o640);
   });
 
-  test('needs only read access to a backup', { skip: process.getuid?.() !== 0 }, async (t) => {
-    const file = fileOf(t, buildDatabase());
-    const output = join(scratch(t), 'new.db');
-    for (const path of [file, output]) chmodSync(dirname(path), 0o777);
-    process.seteuid!(UNPRIVILEGED_UID);
-    try {
-      await defragment({ file, output }, OPTIONS, context);
-    } finally {
-      process.seteuid!(0);
-    }
-    assert.equal(statSync(output).uid, UNPRIVILEGED_UID);
-  });
+  test(
+    'needs only read access to a backup',
+    { skip: process.getuid?.() !== 0 && 'needs root' },
+    async (t) => {
+      const file = fileOf(t, buildDatabase());
+      const output = join(scratch(t), 'new.db');
+      for (const path of [file, output]) chmodSync(dirname(path), 0o777);
+      process.seteuid!(UNPRIVILEGED_UID);
+      try {
+        await defragment({ file, output }, OPTIONS, context);
+      } finally {
+        process.seteuid!(0);
+      }
+      assert.equal(statSync(output).uid, UNPRIVILEGED_UID);
+    },
+  );
 
   test('does not lock a backup', async (t) => {
     const file = fileOf(t, sealed(buildDatabase()));

@@ -5,7 +5,7 @@ import { readProcess } from '../../../src/server/monitor/process-stats.ts';
 
 test(
   'reads process statistics from the system',
-  { skip: existsSync('/proc/self') ? false : 'no /proc here' },
+  { skip: existsSync('/proc/self') ? false : 'needs Linux' },
   (t) => {
     t.mock.method(Date, 'now', () => 1_700_000_000_000);
     t.mock.method(process, 'uptime', () => 12.5);

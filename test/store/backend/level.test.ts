@@ -120,7 +120,7 @@ const DESCRIPTORS = '/proc/self/fd';
 test(
   'leaves no file open if damage prevents opening a view',
   {
-    skip: NEEDS_LEVELDB.skip || (existsSync(DESCRIPTORS) ? false : 'no /proc here'),
+    skip: NEEDS_LEVELDB.skip || (existsSync(DESCRIPTORS) ? false : 'needs Linux'),
   },
   async (t) => {
     const path = join(scratch(t), 'db');

@@ -293,7 +293,7 @@ describe('when an operation fails', () => {
   });
 });
 
-describe('the owner', { skip: isRoot ? false : 'only root can give files away' }, () => {
+describe('the owner', { skip: isRoot ? false : 'needs root' }, () => {
   const owners = (dir: string): string[] => {
     const ids = tree(dir).map((path) => statSync(join(dir, path)));
     return [...new Set(ids.map(({ uid, gid }) => `${uid}:${gid}`))];
