@@ -145,8 +145,22 @@ export const GATE = [
 
 /** The longest jobs of each tier. They start first, so that a run does not end with one busy core. */
 export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
-  fast: ['rpc/*'],
-  gate: ['cli/golden'],
+  fast: ['rpc/*', 'server/tls/*', 'store/mvcc/*', 'format/bolt/*', 'server/services/*'],
+  gate: [
+    ...within('oracle', 'disasters migrate api restore defrag take-over edit'),
+    'cli/golden',
+    ...within('crash', 'log-faults faults log-power backend-faults backend-power server-power level-rebuild'),
+    ...within('fuzz', 'bundle-verdicts recover advice'),
+    ...[
+      'check/*',
+      'rpc/*',
+      'contract/inspect',
+      'ops/maintenance/*',
+      'package/*',
+      'store/mvcc/*',
+      'format/bolt/*',
+    ],
+  ],
   full: ['cli/golden', 'oracle/verify', 'oracle/auth-matrix'],
 };
 
