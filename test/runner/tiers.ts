@@ -92,6 +92,7 @@ export const GATE = [
   'ops/recovery/advance',
   'ops/recovery/bases',
   'ops/recovery/lineage',
+  'ops/recovery/mend',
   'ops/recovery/recover',
   'ops/report/report',
   'ops/snapshot/backup-list',

@@ -5,6 +5,7 @@ import type { RevisionRange } from './ranges.ts';
 export interface Loss {
   /**
    * - `revisions`: these revisions are certainly lost.
+   * - `partial-revisions`: the last changes of these revisions may be missing.
    * - `compacted-keys`: keys that were last written at these revisions may be missing.
    * - `later-writes`: writes after the result's revision may be missing.
    * - `uncommitted`: writes that are not known to be committed were skipped.
@@ -12,7 +13,15 @@ export interface Loss {
    * - `bucket`: leases, users or roles are lost or old.
    * - `history`: an input may be from the other side of a restore or an offline edit.
    */
-  kind: 'revisions' | 'compacted-keys' | 'later-writes' | 'uncommitted' | 'values' | 'bucket' | 'history';
+  kind:
+    | 'revisions'
+    | 'partial-revisions'
+    | 'compacted-keys'
+    | 'later-writes'
+    | 'uncommitted'
+    | 'values'
+    | 'bucket'
+    | 'history';
   message: string;
   revisions?: readonly RevisionRange[];
 }

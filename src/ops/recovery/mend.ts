@@ -33,6 +33,8 @@ export interface Mended {
   compactRevision: number;
   /** Revisions above the cluster's compaction of which records are missing. */
   lost: RevisionRange[];
+  /** Revisions above the cluster's compaction whose last changes may be missing. */
+  partial: RevisionRange[];
   /** Revisions at or below the cluster's compaction that no source covers. */
   unknown: RevisionRange[];
   /** Last revision whose record contradicts the history although nothing is missing before it, or 0. */
@@ -70,10 +72,27 @@ export function lostRevisions(records: readonly FoundRecord[], after: number, up
   return lost;
 }
 
+/** Returns the revisions in `(after, upTo]` that end with a leaf whose successor is missing. */
+function partialRevisions(records: readonly FoundRecord[], after: number, upTo: number): RevisionRange[] {
+  const partial: RevisionRange[] = [];
+  for (let i = partitionPoint(records, ({ main }) => main <= after); i < records.length; i++) {
+    const { main, isRevisionEnd } = records[i]!;
+    if (main > upTo) break;
+    const next = records[i + 1];
+    const isContinued = next?.main === main || (next?.main === main + 1 && next.sub === 0);
+    if (isRevisionEnd === undefined && !isContinued) appendRange(partial, main, main);
+  }
+  return partial;
+}
+
 export async function mend(job: MendJob): Promise<Mended> {
   const { set, revision, confirmed, pacer } = job;
   const records = set.records.filter(({ main }) => main <= revision);
   const lost = subtractRanges(lostRevisions(records, job.compactRevision, revision), confirmed);
+  const partial = [confirmed, lost].reduce<RevisionRange[]>(
+    subtractRanges,
+    partialRevisions(set.records, job.compactRevision, revision),
+  );
   const unknown = unknownRevisions(set, job.compactRevision, confirmed);
   const firstHole = (unknown[0] ?? lost[0])?.first ?? Infinity;
   const isProvenLive = proofOfLife(job);
@@ -124,7 +143,7 @@ export async function mend(job: MendJob): Promise<Mended> {
     return keys.seek(ids[i]!, compactRevision) && keys.main === main && keys.sub === sub;
   });
   for (let id = 0; id < keys.idCount; id++) keys.compact(id, compactRevision, { add() {} });
-  return { records: kept, keys, newest, compactRevision, lost, unknown, contradictedRevision };
+  return { records: kept, keys, newest, compactRevision, lost, partial, unknown, contradictedRevision };
 }
 
 /** Decodes a record into `view`, and returns the bytes to which the positions in the view refer. */

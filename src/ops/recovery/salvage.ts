@@ -113,11 +113,15 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   };
 }
 
-function describeHoles({ lost, unknown, contradictedRevision }: Mended, hasMarks: boolean): Loss[] {
+function describeHoles({ lost, partial, unknown, contradictedRevision }: Mended, hasMarks: boolean): Loss[] {
   const losses: Loss[] = [];
   if (lost.length > 0) {
     const state = hasMarks ? 'lost' : 'lost or compacted';
     losses.push({ kind: 'revisions', message: `${describeRanges(lost)}: ${state}`, revisions: lost });
+  }
+  if (partial.length > 0) {
+    const message = `${describeRanges(partial)}: may be incomplete, because a transaction can continue in a lost page`;
+    losses.push({ kind: 'partial-revisions', message, revisions: partial });
   }
   if (unknown.length > 0) {
     const message = `${describeRanges(unknown)}: keys that were last written there may be missing`;
@@ -202,7 +206,10 @@ async function treesOf(
 function recordOfRow({ key, value }: Pair, origin: RecordOrigin): FoundRecord {
   const view = new RecordView();
   view.decodeRevision(key, 0, key.length);
-  return newRecord(view, origin, value);
+  const record = newRecord(view, origin, value);
+  // The WAL yields whole revisions, so no record is missing after this one.
+  record.isRevisionEnd = true;
+  return record;
 }
 
 interface Found {

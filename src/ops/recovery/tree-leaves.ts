@@ -42,6 +42,7 @@ export async function readLeaves(
     const isNewRevision =
       key !== undefined && !lostKey.decodeRevision(key, 0, key.length) && lostKey.sub === 0;
     if (last && !isNewRevision && (!key || lostKey.main === last.main)) last.isRevisionEnd = false;
+    if (last && isNewRevision && lostKey.main > last.main) last.isRevisionEnd = true;
     holeStart = last ? last.main + Number(last.isRevisionEnd !== false) : 1;
   };
   let damagedPage: string | undefined;
@@ -71,5 +72,6 @@ export async function readLeaves(
   }
   if (holeStart !== undefined || tree.isOpenEnded)
     appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
+  else if (records.length > 0) records.at(-1)!.isRevisionEnd = true;
   return { records, holes, usedPages, damage };
 }
