@@ -10,7 +10,12 @@ const build = spawnSync('sh', ['-c', '"$0" build.mjs >&2 && times', process.exec
 });
 if (build.status !== 0) process.exit(1);
 
-const { main } = await import('../dist/test/runner/main.js');
+const { main } = await import('../dist/test/runner/main.js').catch((error) => {
+  // The seed is checked when it is loaded.
+  if (!(error instanceof RangeError)) throw error;
+  process.stderr.write(`${error.message}\n`);
+  process.exit(2);
+});
 const runtimes = Object.keys(RUNTIMES).map((major) => ({
   major,
   folder: () => runtimeOf(major, process.arch),

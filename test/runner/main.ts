@@ -84,11 +84,12 @@ function parseRequest(args: string[], runtimes: readonly Runtime[]): Request {
   if (minutes !== undefined && tier !== 'full') throw new Error('--minutes is a flag of test:full');
   if (minutes !== undefined && !(minutes > 0)) throw new Error('--minutes needs a number above 0');
   const jobs = planJobs(tier, words, runtimes);
-  const unmatched = words.filter((word) => planJobs(tier, [word], runtimes).length === 0);
-  if (jobs.length === 0 || unmatched.length > 0) {
-    const selection = (unmatched.length > 0 ? unmatched : words).join(' ');
-    throw new Error(`no test of "${TIERS[tier].command}" matches ${selection}`);
-  }
+  // Every word must contribute, or a run would pass without the tests that it names.
+  const areas = words.filter((word) => areaNames(runtimes).includes(word));
+  const parts = words.filter((word) => !areas.includes(word));
+  const selections = [...areas.map((area) => [area, ...parts]), ...parts.map((part) => [...areas, part])];
+  const empty = selections.find((selection) => planJobs(tier, selection, runtimes).length === 0);
+  if (empty) throw new Error(`no test of "${TIERS[tier].command}" matches ${empty.join(' and ')}`);
   return { tier, jobs, minutes };
 }
 
@@ -109,14 +110,16 @@ function hasMemoryDisk(): boolean {
   return mount?.includes('noexec') === false && bavail * bsize >= MEMORY_DISK_BYTES_MIN;
 }
 
-/** Runs the queue once, or with a new seed each time until the minutes are over. */
+/** Runs the queue once, then repeats it with new seeds until the minutes are over. */
 async function runPasses(
   { tier, jobs, minutes }: Request,
   temporary: string,
   signal: AbortSignal,
 ): Promise<Pass[]> {
   const endMs = performance.now() + (minutes ?? Infinity) * 60_000;
-  const isOver = (): boolean => signal.aborted || performance.now() > endMs;
+  const passes: Pass[] = [];
+  // The first pass always finishes, so that a run that passes has run every file.
+  const isOver = (): boolean => signal.aborted || (passes.length > 0 && performance.now() > endMs);
   const inherited = Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLE.test(name));
   const env: NodeJS.ProcessEnv = {
     ...Object.fromEntries(inherited),
@@ -130,7 +133,6 @@ async function runPasses(
   const silenceMsMax = HANG_MS + HANG_MARGIN_MS;
   const settings: QueueSettings = { temporary, env, concurrency, silenceMsMax, signal, isOver, print };
 
-  const passes: Pass[] = [];
   do {
     const isSeedNew = tier === 'full' && (passes.length > 0 || !process.env['ETCDKIT_SEED']);
     const seed = isSeedNew ? randomInt(2 ** 32) : SEED;
@@ -159,8 +161,6 @@ function summarize(
     for (const line of results.flatMap(({ retried }) => retried)) print(`retried ${line}${suffix}`);
     for (const line of results.flatMap(({ failures }) => failures)) print(`FAILED ${line}${suffix}`);
   }
-  const omittedCount = jobs.length - passes[0]!.results.length;
-  if (omittedCount > 0) print(`not started: ${omittedCount} of ${jobs.length} jobs`);
 
   const { command, cpuSecondsMax } = TIERS[tier];
   const { user, system } = process.cpuUsage();
@@ -171,13 +171,9 @@ function summarize(
   const passedCount = sum((result) => result.passedCount);
   const failedCount = sum((result) => result.failures.length);
   const hasEvidence = passedCount > 0 || jobs.every(({ files }) => !files);
-  const verdict = isInterrupted
-    ? 'interrupted'
-    : failedCount > 0
-      ? 'failed'
-      : hasEvidence
-        ? 'passed'
-        : 'ran no test';
+  let verdict = hasEvidence ? 'passed' : 'ran no test';
+  if (failedCount > 0) verdict = 'failed';
+  if (isInterrupted) verdict = 'interrupted';
   const seconds = Math.round(performance.now() / 1000);
   const cost = `${cpuSeconds} CPU seconds (build: ${Math.round(buildCpuSeconds)})`;
   print(`${command}: ${verdict} after ${seconds} s, ${cost}`);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { argument } from '../../src/bytes/shell.ts';
 import { scratch } from '../support/scratch.ts';
 import { HANG_MS } from '../support/tier.ts';
 import type { Job } from './job.ts';
@@ -62,6 +63,7 @@ test('runs every job after a failure, except those that need the failed one', as
 const FAILING: Readonly<Record<string, readonly [source: string, output: RegExp]>> = {
   'a skip that is not allowed': ["test('a', { skip: 'later' }, () => {});", /does not allow: later/],
   'a skipped suite': ["describe('a', { skip: true }, () => {});", /does not allow: no reason/],
+  'a skip with an empty reason': ["test('a', (t) => t.skip(''));", /does not allow: no reason/],
   'a todo': ["test.todo('a');", /does not allow: todo/],
   'a file without a test': ['', /no test ran|before its last test/],
   'an exit with 0 in a test': ["test('a', () => process.exit(0));", /before its last test/],
@@ -94,7 +96,7 @@ test('allows a skip for test:full only outside of it', async (t) => {
 test('retries once, only where that is allowed, and prints the retry', async (t) => {
   const folder = scratch(t);
   const passingAt = (name: string, attempt: number, canRetry: boolean): Job => ({
-    ...shellJob(name, `echo >> ${folder}/${name}; test $(wc -l < ${folder}/${name}) -eq ${attempt}`),
+    ...shellJob(name, `cd ${argument(folder)}; echo >> ${name}; test $(wc -l < ${name}) -eq ${attempt}`),
     canRetry,
   });
   const jobs = [passingAt('second', 2, true), passingAt('third', 3, true), passingAt('plain', 2, false)];
@@ -112,7 +114,7 @@ test('retries once, only where that is allowed, and prints the retry', async (t)
 
 test('gives each process an empty TMPDIR of its own', async (t) => {
   const log = join(scratch(t), 'log');
-  const script = `echo "$TMPDIR" >> ${log}; test -z "$(ls -A "$TMPDIR")" && touch "$TMPDIR/file"`;
+  const script = `echo "$TMPDIR" >> ${argument(log)}; test -z "$(ls -A "$TMPDIR")" && touch "$TMPDIR/file"`;
   const { results } = await run(t, [shellJob('a', script), shellJob('b', script)]);
   assert.deepEqual(
     results.flatMap(({ failures }) => failures),
@@ -129,6 +131,6 @@ test('kills a job that hangs, with its children', async (t) => {
 
 test('counts the CPU time of a grandchild', async (t) => {
   const burn = 'for (let used; (used = process.cpuUsage()).user + used.system < 150_000; );';
-  const { results } = await run(t, [shellJob('busy', `'${process.execPath}' -e '${burn}'; true`)]);
+  const { results } = await run(t, [shellJob('busy', `${argument(process.execPath)} -e '${burn}'; true`)]);
   assert.ok(results[0]!.cpuSeconds >= 0.1, `${results[0]!.cpuSeconds} s`);
 });

@@ -26,8 +26,9 @@ function translate({ type, data }: TestEvent): RunnerEvent | undefined {
     if (error.failureType === 'subtestsFailed') return undefined;
     return { type: 'failed', name, file, detail: inspect(error.cause ?? error, { depth: 4 }) };
   }
-  if (todo) return { type: 'skipped', name, file, detail: 'todo' };
-  if (skip) return { type: 'skipped', name, file, detail: skip === true ? 'no reason' : skip };
+  if (todo !== undefined) return { type: 'skipped', name, file, detail: 'todo' };
+  if (skip !== undefined)
+    return { type: 'skipped', name, file, detail: skip === true || !skip ? 'no reason' : skip };
   return details.type === 'suite' ? undefined : { type: 'passed', name, file, detail: '' };
 }
 

@@ -4,6 +4,7 @@ import { FULL_ONLY_REASON } from '../support/tier.ts';
 type Condition = (env: NodeJS.ProcessEnv) => boolean;
 
 const always: Condition = () => true;
+const isRoot: Condition = () => process.getuid?.() === 0;
 const outsideLinux: Condition = () => process.platform !== 'linux';
 
 /** The start of each allowed reason, and the condition under which it is allowed. */
@@ -19,11 +20,13 @@ const ALLOWED: Readonly<Record<string, Condition>> = {
   // Properties of the host.
   'needs Linux': outsideLinux,
   'needs bash 4': outsideLinux,
-  'needs root': always,
-  'needs a user other than root': always,
+  'needs root': (env) => !isRoot(env),
+  'needs a user other than root': isRoot,
   'needs the right to mount': always,
   'needs two cores': always,
   'needs x64': always,
+  'needs classic-level': always,
+  'needs flock': always,
   'needs strace': always,
   'needs fish': always,
   'needs zsh': always,
