@@ -20,12 +20,12 @@ jobs:
     # The tests take etcd 3.4 from the packages of Debian 12.
     container:
       image: node:${{ matrix.node }}-bookworm
-      options: --init --shm-size 10g
+      options: --init --tmpfs /dev/shm:exec,size=10g
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
           go-version: '1.26'
           cache-dependency-path: test/oracle/*/go.sum
-      - run: .ci/install strace
+      - run: .ci/install fish strace zsh
       - run: .ci/run

@@ -15,12 +15,12 @@ jobs:
     # The image is built from the packages of Debian 12, and some tests mount file systems.
     container:
       image: node:20-bookworm
-      options: --init --privileged --shm-size 10g
+      options: --init --privileged --tmpfs /dev/shm:exec,size=10g
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
           go-version: '1.26'
           cache-dependency-path: test/oracle/*/go.sum
-      - run: .ci/install strace
+      - run: .ci/install fish strace zsh
       - run: npm run test:full
