@@ -9,7 +9,7 @@ import { RefusedError } from '../../src/errors.ts';
 import { NEVER_MS } from '../support/fake-time.ts';
 import { scratch } from '../support/scratch.ts';
 
-const skip = spawnSync('flock', ['--version']).status === 0 ? false : 'needs Linux';
+const skip = spawnSync('flock', ['--version']).status === 0 ? false : 'needs flock';
 
 function newFile(t: Parameters<typeof scratch>[0]): string {
   const path = join(scratch(t), 'db');

@@ -33,6 +33,7 @@ import {
 } from './case.ts';
 import { MIGRATIONS } from './migrate-cases.ts';
 import type { Entry } from './tree.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 
 const PAGE_SIZE = 4096;
 
@@ -41,7 +42,7 @@ async function fetchFromServer(output: string, context: Context): Promise<void> 
   const sent = { database: backup.subarray(0, -TRAILER_SIZE), digest: backup.subarray(-TRAILER_SIZE) };
   const { server, endpoint } = await startSnapshotServer((stream) => sendBackup(stream, sent));
   try {
-    await fetchSnapshot({ endpoint, output }, context);
+    await fetchSnapshot({ endpoint, dialTimeoutMs: NEVER_MS, output }, context);
   } finally {
     await server.close({ graceMs: 0 });
   }

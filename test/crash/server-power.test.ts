@@ -8,7 +8,6 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
-import { Channel } from '../../src/client/channel.ts';
 import { compactionRequest } from '../../src/format/proto/rpcpb.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';
@@ -20,6 +19,7 @@ import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { judgeWalImage } from './sector-cut.ts';
 import { Tally } from './tally.ts';
 import { plantTree, type Tree } from './tree.ts';
+import { openChannel } from '../support/channel.ts';
 
 const RUNS = 2;
 const ROUNDS = 60;
@@ -60,8 +60,10 @@ async function record(root: string, number: number): Promise<Run> {
     snapshotsMax: 2,
     walsMax: 2,
     backendBatchIntervalMs: 7,
+    // A write may wait for two election timeouts. This is the highest value.
+    electionMs: 50_000,
   });
-  const channels = await Promise.all(Array.from({ length: CLIENTS }, () => Channel.connect(endpoint)));
+  const channels = await Promise.all(Array.from({ length: CLIENTS }, () => openChannel(endpoint)));
   const sizes = channels.map((_, i) => randomFor(SEED, number, i));
   const clients = channels.map(async (channel, i) => {
     for (let round = 0; round < ROUNDS; round++) {

@@ -216,10 +216,10 @@ const INPUTS: readonly BadInput[] = [
   },
 ];
 
-/** Returns the content and mtime of a regular file, and nothing for other file types. */
+/** Returns the mtime of a file, and its content if it is a readable regular file. */
 function fingerprintOf(path: string): string {
   const stat = statSync(path, { bigint: true, throwIfNoEntry: false });
-  if (!stat?.isFile()) return String(stat?.mtimeNs);
+  if (!stat?.isFile() || (stat.mode & 0o400n) === 0n) return String(stat?.mtimeNs);
   return `${stat.mtimeNs} ${readFileSync(path).toString('base64')}`;
 }
 
@@ -234,7 +234,7 @@ describe('bad input', () => {
       const path = join(directory, `input-${index}`);
       const output = join(directory, `output-${index}`);
       make(path);
-      const before = existsSync(path) && !skip ? fingerprintOf(path) : '';
+      const before = existsSync(path) ? fingerprintOf(path) : '';
 
       const { value: report } = await endOf('verify', () => verify(path));
       assert.ok(report);

@@ -10,7 +10,7 @@ import { fullOnly, isFull } from '../support/tier.ts';
 import { ask, BUILT_VERSIONS, etcdctl, getAll, skipReason } from './etcd.ts';
 import { SCRIPTS } from './etcdctl-scripts.ts';
 import { differentLines, transcript } from './etcdctl-transcript.ts';
-import { isOurs, startBoth, subjectSkip } from './subject.ts';
+import { ownServerSkip, startBoth, subjectSkip } from './subject.ts';
 
 const DIFFERENCES_SHOWN = 6;
 
@@ -63,18 +63,14 @@ test('etcdctl 3.6 mirrors the server under test into real etcd', { skip: subject
   await mirroring;
 });
 
-test(
-  'rejects adding a member with an explanation',
-  { skip: subjectSkip || (!isOurs && 'real etcd would wait for the new member') },
-  async (t) => {
-    const { subject } = await startBoth(t, scratch(t));
-    const args = ['member', 'add', 'second', '--peer-urls=http://127.0.0.1:1'];
-    const { code, stderr } = await etcdctl('3.6', args, { endpoint: subject.endpoint });
-    assert.notEqual(code, 0);
-    assert.match(stderr, /one member/);
-    assert.match((await ask(subject, ['member', 'list'])).stdout, /^[^\n]+\n$/);
-  },
-);
+test('rejects adding a member with an explanation', { skip: subjectSkip || ownServerSkip }, async (t) => {
+  const { subject } = await startBoth(t, scratch(t));
+  const args = ['member', 'add', 'second', '--peer-urls=http://127.0.0.1:1'];
+  const { code, stderr } = await etcdctl('3.6', args, { endpoint: subject.endpoint });
+  assert.notEqual(code, 0);
+  assert.match(stderr, /one member/);
+  assert.match((await ask(subject, ['member', 'list'])).stdout, /^[^\n]+\n$/);
+});
 
 test('etcdctl 3.6 checks performance and data scale', { skip: subjectSkip || fullOnly }, async (t) => {
   const { subject } = await startBoth(t, scratch(t));

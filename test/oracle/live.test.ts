@@ -97,7 +97,7 @@ function pairsIn(stdout: string): string[] {
 test(
   'inspects the directory of a busy etcd',
   {
-    skip: skipReason('3.6') || (process.getuid?.() === 0 ? false : 'only root can run them as another user'),
+    skip: skipReason('3.6') || (process.getuid?.() === 0 ? false : 'needs root'),
   },
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'etcdkit-live-'));

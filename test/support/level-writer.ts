@@ -12,7 +12,7 @@ try {
 
 /** Test options that skip the test, with a reason, if the package is missing. */
 export const NEEDS_LEVELDB = {
-  skip: found ? false : 'classic-level is not installed: npm install classic-level',
+  skip: found ? false : 'needs classic-level',
 };
 
 export type LevelWriter = ClassicLevel<Buffer, Buffer>;

@@ -32,6 +32,7 @@ import { verifyBundle } from '../../../src/ops/bundle/verify.ts';
 import { type Context, plainContext } from '../../../src/ops/context.ts';
 import { fixture, VERSIONS } from '../../support/fixtures.ts';
 import { tarGz, untarGz } from '../../support/bundles.ts';
+import { NEVER_MS } from '../../support/fake-time.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { appendTo, treeOf } from '../../support/member-copy.ts';
 import { openAt, putKeys, takeSnapshot } from '../../support/opened-member.ts';
@@ -341,7 +342,7 @@ test('leaves no files of a running member after any disk failure', async (t) => 
   const calls: DiskCall[] = [];
   const run = (fault?: Fault): Promise<CreateReport> => {
     const disk = faultyDisk(fault, { disk: hastyDisk(), onCall: (call) => calls.push(call) });
-    return bundle(dataDir, output, { server: { endpoint } }, plainContext({ disk }));
+    return bundle(dataDir, output, { server: { endpoint, dialTimeoutMs: NEVER_MS } }, plainContext({ disk }));
   };
   const { manifest } = await run();
   assert.deepEqual([manifest.kind, manifest.parts.length], ['running member', 3]);

@@ -15,6 +15,7 @@ import { endOf } from '../../support/member-copy.ts';
 import { openAt, putKeys, takeSnapshot } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
 import { sendBackup, startSnapshotServer } from '../../support/snapshot-server.ts';
+import { NEVER_MS } from '../../support/fake-time.ts';
 
 const SEGMENT_BYTES = 1 << 14;
 
@@ -55,7 +56,11 @@ async function copy(
   );
   t.after(() => server.close({ graceMs: 0 }));
   const target = join(folder, 'copy');
-  const from = { server: { endpoint }, snapDir: join(memberDir, 'snap'), walDir: join(memberDir, 'wal') };
+  const from = {
+    server: { endpoint, dialTimeoutMs: NEVER_MS },
+    snapDir: join(memberDir, 'snap'),
+    walDir: join(memberDir, 'wal'),
+  };
   return { target, cuts: await copyRunningMember(from, target, plainContext({ disk: hastyDisk() })) };
 }
 

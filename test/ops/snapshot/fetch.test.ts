@@ -13,7 +13,7 @@ import type { RpcServer } from '../../../src/rpc/http2-server.ts';
 import type { Stream } from '../../../src/rpc/handler-types.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { selfSigned } from '../../support/authority.ts';
-import { untilSteady } from '../../support/fake-time.ts';
+import { NEVER_MS, untilSteady } from '../../support/fake-time.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 import { BLOB_SIZE, sendBackup, startSnapshotServer } from '../../support/snapshot-server.ts';
@@ -36,7 +36,11 @@ async function given(t: TestContext, snapshot: Snapshot): Promise<Given> {
   const { server, endpoint } = await startSnapshotServer(snapshot);
   t.after(() => server.close({ graceMs: 0 }));
   const folder = scratch(t);
-  return { server, folder, options: { endpoint, output: join(folder, 'backup.db') } };
+  return {
+    server,
+    folder,
+    options: { endpoint, dialTimeoutMs: NEVER_MS, output: join(folder, 'backup.db') },
+  };
 }
 
 /** Asserts that the fetch fails with this code and leaves no file. */
