@@ -203,9 +203,11 @@ class StagedFile implements Staged {
 
   prepare(): void {
     if (inodeOf(this.path) === undefined) return;
-    this.#rollbackPath = this.#options.rollbackPath ?? temporaryPath(this.path);
-    this.#disk.link(this.path, this.#rollbackPath);
-    this.#disk.syncDirectory(dirname(this.#rollbackPath));
+    const kept = this.#options.rollbackPath ?? temporaryPath(this.path);
+    this.#disk.link(this.path, kept);
+    // If the link fails, a file at that path is not the old one, and a rollback must not rename it to `path`.
+    this.#rollbackPath = kept;
+    this.#disk.syncDirectory(dirname(kept));
   }
 
   /** Seals the file and atomically replaces whatever is at `path`. */
