@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../src/bytes/source.ts';
 import { verify } from '../../src/check/verify.ts';
-import { CorruptError } from '../../src/errors.ts';
+import { CorruptError, ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
 import { listSegments, LogReader } from '../../src/format/wal/log.ts';
@@ -197,6 +197,9 @@ test('does not rebuild a restored member from a WAL that lost the record of its 
   const record = [...new LogReader(segments).events()].findLast(({ kind }) => kind === 'snapshot')!;
   truncateSync(record.at.file, record.at.offset);
   assert.match(await adviceFor(dataDir), /revision 19 is recoverable/);
+  const snapDir = dirname(databasePath(dataDir));
+  for (const name of readdirSync(snapDir)) rmSync(join(snapDir, name));
+  await assert.rejects(save(dataDir), ToolError);
 });
 
 test('wal-of-another-cluster: exits 4 unless --ignore-cluster-id is given', async (t) => {

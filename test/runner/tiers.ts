@@ -139,7 +139,7 @@ export const GATE = [
     'crash',
     'backend-faults backend-power faults level-power level-rebuild log-faults log-power power',
   ),
-  ...within('crash', 'server-power cases'),
+  ...within('crash', 'server-power cases guarantees'),
   ...within('oracle', 'agreement api defrag disasters edit migrate restore take-over'),
   'release/restore',
 ];

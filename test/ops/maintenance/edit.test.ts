@@ -19,9 +19,11 @@ import { plainContext } from '../../../src/ops/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit-changes.ts';
 import { editDatabase, type EditReport, type EditTarget } from '../../../src/ops/maintenance/edit.ts';
+import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
+import { hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
 import { fixture, restoredMemberDir, RESTORED, unpacked, VERSIONS } from '../../support/fixtures.ts';
-import { copyFixture, copyMember, editRows, treeOf } from '../../support/member-copy.ts';
+import { appendTo, copyFixture, copyMember, editRows, treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
@@ -140,6 +142,20 @@ describe('edit of a backup', () => {
     assert.deepEqual(readdirSync(dirname(output)), []);
   });
 
+  test('does not remove the last voter, even if a learner remains', async (t) => {
+    const folder = scratch(t);
+    const cluster = { initialCluster: 'm1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380', learners: ['m2'] };
+    const target = { allMembers: folder };
+    const { members } = await restoreSnapshot(
+      BACKUP,
+      { ...cluster, target },
+      plainContext({ disk: hastyDisk() }),
+    );
+    const voter = members.find(({ name }) => name === 'm1')!;
+    const file = databaseIn(voter.dataDir!);
+    await assert.rejects(editFile(t, { removeMembers: [voter.id] }, file), /it is the last voter/);
+  });
+
   test('rejects a backup whose SHA-256 does not match', async (t) => {
     const [file, output] = [join(scratch(t), 'bad.db'), join(scratch(t), 'out.db')];
     const bytes = readFileSync(BACKUP);
@@ -193,6 +209,29 @@ describe('edit of a data directory', () => {
     assert.match(notes.join('\n'), /has 2 members[^]*removal at entry 4 of term 2/);
     assert.equal(rowsIn(databaseIn(dataDir), 'members_removed').length, 1);
     await assertGood(dataDir);
+  });
+
+  test('rejects a member whose WAL has lost committed entries', async (t) => {
+    const dataDir = copyFixture(scratch(t), '3.6');
+    appendTo(dataDir, (writer) => writer.state({ term: 2, vote: 0n, commit: 34 }));
+    const tree = treeOf(dataDir);
+    await assert.rejects(edit({ dataDir }, SHRINK), { code: 'log.start', message: /entries are lost/ });
+    assert.deepEqual(treeOf(dataDir), tree);
+  });
+
+  test('changes nothing if the disk loses the entry that removes a member', async (t) => {
+    const dataDir = copyMember(scratch(t), unpacked('restore/restored-3node-by-3.6.tar.gz', 'r3.6/member'));
+    const tree = treeOf(dataDir);
+    let appended: string | undefined;
+    const disk = watchedDisk((call, run) => {
+      if (call.operation === 'openForUpdate') appended ??= call.path;
+      return call.operation === 'write' && call.path === appended ? (undefined as never) : run();
+    });
+    const options = { changes: { removeMembers: [0xa558a9a88b05001bn] }, timeoutMs: 10_000 };
+    await assert.rejects(editDatabase({ dataDir }, options, plainContext({ disk })), {
+      code: 'migrate.failed',
+    });
+    assert.deepEqual(treeOf(dataDir), tree);
   });
 
   test('changes nothing while the database is locked, or an older one is kept', async (t) => {

@@ -19,7 +19,7 @@ import { plainContext } from '../../../src/ops/context.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
 import { readDatabaseSchema } from '../../../src/ops/maintenance/migrate-member.ts';
 import { parseTarget } from '../../../src/ops/maintenance/migrate-plan.ts';
-import { faultyDisk } from '../../support/faulty-disk.ts';
+import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { appendTo, copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
 import {
   databaseOf,
@@ -245,6 +245,19 @@ test('detects an etcd that waits for the lock, before and after the rename', asy
   end();
   await until(() => writersOf(identityOf(database)!).length === 0);
   await run(dataDir, '3.7');
+});
+
+test('rolls back if the committed files do not read back as planned', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.6');
+  const before = treeOf(dataDir);
+  // The disk reports success for the rename of the database, but loses the new file.
+  const rename = (from: string, to: string): void =>
+    to === databaseOf(dataDir) ? rmSync(from) : renameSync(from, to);
+  const options = { dataDir, target: parseTarget('3.5'), timeoutMs: 50, fixClusterVersion: true };
+  await assert.rejects(migrate(options, plainContext({ disk: { ...hastyDisk(), rename } })), {
+    code: 'migrate.failed',
+  });
+  assert.deepEqual(treeOf(dataDir), before);
 });
 
 test('keeps the mode and removes only the leftovers of a killed run', async (t) => {

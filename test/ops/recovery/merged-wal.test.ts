@@ -9,6 +9,7 @@ import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
 import { plainContext, recover } from '../../../src/index.ts';
+import type { RecoverOptions } from '../../../src/ops/recovery/recover.ts';
 import { runProgram } from '../../cli/program.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
@@ -23,16 +24,31 @@ interface Cluster {
 }
 
 const TERM = 2;
-const REQUESTS: Request[] = [
-  { clusterVersionSet: { ver: '3.6.0' } },
-  put('committed', 'v'),
-  put('tail', 'v'),
-];
+const REQUESTS: Request[] = [{ clusterVersionSet: { ver: '3.6.0' } }, put('committed', 'v')];
 const APPLIED = { keys: ['committed', 'tail'], losses: [] };
 const SKIPPED = { keys: ['committed'], losses: ['uncommitted'] };
 
-/** Writes the WAL of a member and returns its directory. Only the last entry is above the commit index. */
-function writeWal(t: TestContext, { voterCount, learnerCount = 0 }: Cluster, memberId: number): string {
+/** The entries after those that all members have committed. */
+interface Tail {
+  /** A key to put, or the data of an entry. */
+  entries?: ReadonlyArray<string | Uint8Array>;
+  term?: number;
+  isCommitted?: boolean;
+  /** First entry of the WAL. Above 1, the WAL looks purged. */
+  firstIndex?: number;
+}
+
+const encode = (request: Request): Uint8Array =>
+  internalRaftRequest.encode({ header: { id: 1n }, ...request });
+
+/** Writes the WAL of a member and returns its directory. By default, only the last entry is above the commit index. */
+function writeWal(
+  t: TestContext,
+  { voterCount, learnerCount = 0 }: Cluster,
+  memberId: number,
+  tail: Tail = {},
+): string {
+  const { entries: tailEntries = ['tail'], term = TERM, isCommitted = false, firstIndex = 1 } = tail;
   const additions = Array.from({ length: voterCount + learnerCount }, (_, i) => {
     const id = BigInt(i + 1);
     const isLearner = id > voterCount;
@@ -41,40 +57,54 @@ function writeWal(t: TestContext, { voterCount, learnerCount = 0 }: Cluster, mem
     const data = confChange.encode({ type, nodeId: id, context: encodeMember(member) });
     return { type: ENTRY_TYPE.confChange, data };
   });
-  const requests = REQUESTS.map((request) => ({
+  const requests = REQUESTS.map((request) => ({ type: ENTRY_TYPE.normal, data: encode(request) }));
+  const shared = [...additions, ...requests].map((entry) => ({ ...entry, term: TERM }));
+  const own = tailEntries.map((entry) => ({
     type: ENTRY_TYPE.normal,
-    data: internalRaftRequest.encode({ header: { id: 1n }, ...request }),
+    term,
+    data: typeof entry === 'string' ? encode(put(entry, 'v')) : entry,
   }));
-  const entries = [...additions, ...requests];
+  const entries = [...shared, ...own].map((entry, i) => ({ ...entry, index: i + 1 }));
 
   const walDir = join(scratch(t), 'wal');
   mkdirSync(walDir);
-  const path = join(walDir, formatSegmentName({ sequence: 0, index: 0 }));
+  const path = join(
+    walDir,
+    formatSegmentName(firstIndex > 1 ? { sequence: 1, index: firstIndex } : { sequence: 0, index: 0 }),
+  );
   const writer = SegmentWriter.create(UNSYNCED_DISK, path, {
     zeros: 'write',
     preallocateBytes: 1 << 16,
     crc: 0,
   });
   writer.metadata({ nodeId: BigInt(memberId), clusterId: 99n });
-  writer.snapshot({ index: 0, term: 0 });
-  for (const [i, entry] of entries.entries()) writer.entry({ ...entry, index: i + 1, term: TERM });
-  writer.state({ term: TERM, vote: 1n, commit: entries.length - 1 });
+  if (firstIndex === 1) writer.snapshot({ index: 0, term: 0 });
+  for (const entry of entries.slice(firstIndex - 1)) writer.entry(entry);
+  writer.state({ term, vote: 1n, commit: isCommitted ? entries.length : shared.length });
   writer.close();
   return walDir;
 }
 
 const keysIn = (backup: string): string[] => [...liveAt(versionsIn(readFileSync(backup))).keys()];
 
-/** Recovers from the WALs of the given members. Returns the keys of the backup and the kinds of the losses. */
-async function recoverFrom(
-  t: TestContext,
-  cluster: Cluster,
-  memberIds: number[],
-): Promise<{ keys: string[]; losses: string[] }> {
-  const inputs = memberIds.map((id) => writeWal(t, cluster, id));
-  const output = join(scratch(t), 'rescued.db');
-  const { losses } = await recover(inputs, { output }, plainContext({ disk: UNSYNCED_DISK }));
+/** The keys of a recovered backup and the kinds of the losses. */
+interface Outcome {
+  keys: string[];
+  losses: string[];
+}
+
+async function outcomeOf(t: TestContext, inputs: string[], options: RecoverOptions = {}): Promise<Outcome> {
+  const { output = join(scratch(t), 'rescued.db') } = options;
+  const { losses } = await recover(inputs, { ...options, output }, plainContext({ disk: UNSYNCED_DISK }));
   return { keys: keysIn(output), losses: losses.map(({ kind }) => kind) };
+}
+
+/** Recovers from the WALs of the given members. */
+function recoverFrom(t: TestContext, cluster: Cluster, memberIds: number[]): Promise<Outcome> {
+  return outcomeOf(
+    t,
+    memberIds.map((id) => writeWal(t, cluster, id)),
+  );
 }
 
 test('applies an uncommitted entry only with --keep-tail', (t) => {
@@ -111,4 +141,48 @@ test('does not count learners towards a majority', async (t) => {
 
 test('does not need learners for a majority', async (t) => {
   assert.deepEqual(await recoverFrom(t, { voterCount: 3, learnerCount: 1 }, [1, 2]), APPLIED);
+});
+
+/** The tail of this cluster begins at entry 6 and revision 3. */
+const THREE = { voterCount: 3 };
+
+/** Returns a backup of a member that has applied the keys in a later term. */
+async function backupOfLaterTerm(t: TestContext, entries: string[]): Promise<string> {
+  const output = join(scratch(t), 'later.db');
+  await outcomeOf(t, [writeWal(t, THREE, 2, { entries, term: TERM + 1, isCommitted: true })], { output });
+  return output;
+}
+
+test('does not count an entry of another term towards a majority', async (t) => {
+  const inputs = [writeWal(t, THREE, 1), writeWal(t, THREE, 2, { entries: ['other'], term: TERM + 1 })];
+  assert.deepEqual(await outcomeOf(t, inputs), SKIPPED);
+});
+
+test('keeps the tail of the latest term, even if another tail is longer', async (t) => {
+  const inputs = [
+    writeWal(t, THREE, 1, { entries: ['stale 1', 'stale 2'] }),
+    writeWal(t, THREE, 2, { term: TERM + 1 }),
+  ];
+  assert.deepEqual((await outcomeOf(t, inputs, { keepsTail: true })).keys, APPLIED.keys);
+});
+
+test('does not treat an entry as committed if a database has applied another one at its index', async (t) => {
+  const inputs = [
+    writeWal(t, THREE, 1, { entries: ['stale 1', 'stale 2'] }),
+    await backupOfLaterTerm(t, ['tail', 'later']),
+  ];
+  assert.deepEqual((await outcomeOf(t, inputs, { until: { revision: 3 } })).keys, APPLIED.keys);
+});
+
+test('does not continue a database with an entry of an earlier term', async (t) => {
+  const inputs = [
+    writeWal(t, THREE, 1, { entries: ['stale 1', 'stale 2'], firstIndex: 7 }),
+    await backupOfLaterTerm(t, ['tail']),
+  ];
+  assert.deepEqual((await outcomeOf(t, inputs, { keepsTail: true })).keys, APPLIED.keys);
+});
+
+test('reports a committed entry that cannot be decoded as a loss', async (t) => {
+  const walDir = writeWal(t, THREE, 1, { entries: [Uint8Array.of(0xff)], isCommitted: true });
+  assert.deepEqual(await outcomeOf(t, [walDir]), { keys: SKIPPED.keys, losses: ['later-writes'] });
 });

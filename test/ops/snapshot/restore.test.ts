@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import fs, { copyFileSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk.ts';
@@ -342,4 +343,21 @@ test('a raw database needs --skip-hash-check, and its preallocated end is left o
   );
   assert.ok(report.sourceBytes > 16e6 && report.databaseBytes < 100_000);
   assert.equal(report.digest, 'absent');
+});
+
+test('creates no member if there is space for only some of them', async (t) => {
+  const folder = scratch(t);
+  // Each member needs a WAL segment of 64 MB.
+  const statfs = t.mock.method(fs, 'statfsSync', () => ({ bavail: 100e6, bsize: 1 }));
+  syncBuiltinESMExports();
+  t.after(() => {
+    statfs.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const initialCluster = 'm1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380';
+  const options = { initialCluster, target: { allMembers: folder } };
+  await assert.rejects(restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext()), {
+    code: 'restore.space',
+  });
+  assert.deepEqual(readdirSync(folder), []);
 });
