@@ -6,7 +6,7 @@ import type { Disk } from '../bytes/disk.ts';
 import { compareBytes } from '../bytes/order.ts';
 import type { Pacer } from '../bytes/pacer.ts';
 import { startSha256 } from '../bytes/sha256.ts';
-import { openFile, type Source } from '../bytes/source.ts';
+import { openFile, readAt, type Source } from '../bytes/source.ts';
 import { withFinalNames } from '../bytes/temporary-name.ts';
 import { CorruptError, type ErrorCode } from '../errors.ts';
 import { type BulkOutput, type BulkResult } from '../format/bolt/bulk.ts';
@@ -55,12 +55,23 @@ export function boltTarget(
         const sha256 = hasTrailer
           ? await startSha256({ path: file.path, length: written.sizeBytes }).result
           : undefined;
-        if (sha256) file.disk.write(file.fd, sha256, written.sizeBytes);
+        if (sha256) writeTrailer(file, sha256, written.sizeBytes);
         await verifyWritten(file, { ...written, ...copied }, pacer);
         return { ...written, sha256 };
       },
     };
   };
+}
+
+/** Writes the SHA-256 of a backup at `position`. Throws unless it reads back. */
+export function writeTrailer({ disk, fd, path }: NewFile, sha256: Uint8Array, position: number): void {
+  disk.write(fd, sha256, position);
+  const source = openFile(path);
+  try {
+    if (compareBytes(readAt(source, position, sha256.length), sha256) !== 0) throw readBackMismatch(path);
+  } finally {
+    source.close();
+  }
 }
 
 /** Creates a file, runs `fill` and closes it. The caller removes the file on failure. */

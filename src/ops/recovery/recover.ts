@@ -9,7 +9,7 @@ import { startSha256 } from '../../bytes/sha256.ts';
 import { commitAllNew, discard, freeSpace, type StagedFile, stageFile } from '../../bytes/staging.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { outputTo, whileSyncing } from '../../store/new-file.ts';
+import { outputTo, whileSyncing, writeTrailer } from '../../store/new-file.ts';
 import { BOLT_DRY_RUN, boltOutput, rewrite, viewSource } from '../../store/rewrite.ts';
 import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
@@ -173,7 +173,7 @@ async function writeBackup(
   try {
     await whileSyncing(staged.file, () => assertBackupUndamaged(staged.temporary, context, written));
     const sha256 = await digest.result;
-    staged.write(sha256, written.sizeBytes);
+    writeTrailer(staged.file, sha256, written.sizeBytes);
     return { path: staged.path, sizeBytes: written.sizeBytes + sha256.length, sha256 };
   } finally {
     digest.cancel();
