@@ -7,6 +7,7 @@ import { describe, test, type TestContext } from 'node:test';
 import type { Disk } from '../../src/bytes/disk.ts';
 import { isLockedByOther, lockExclusive } from '../../src/bytes/lock.ts';
 import { ToolError } from '../../src/errors.ts';
+import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { scratch } from '../support/scratch.ts';
@@ -20,8 +21,8 @@ interface Reference {
   before: Tree;
   /** Entries that the run has added. */
   added: Tree;
-  /** Names of the files that received data, in the order of their first write. */
-  written: string[];
+  /** The writes, in order. */
+  written: Array<{ path: string; isTrailer: boolean }>;
 }
 
 const PAGE_SIZE = 4096;
@@ -40,13 +41,15 @@ async function referenceOf(t: TestContext, of: Case): Promise<Reference> {
   if (references.has(of)) return references.get(of)!;
   const before = await of.before();
   const root = plant(t, before);
-  const paths = new Set<string>();
-  const disk = observedDisk(({ operation, path }) => void (operation === 'write' && paths.add(path)));
+  const written: Reference['written'] = [];
+  const disk = observedDisk(
+    ({ path, bytes }) => void (bytes && written.push({ path, isTrailer: bytes.length === TRAILER_SIZE })),
+  );
   // The umask must not hide a wrong mode.
   const umask = process.umask(0);
   await of.run(root, plainContext({ disk })).finally(() => process.umask(umask));
   const added = new Map([...readTree(root)].filter(([path]) => !before.has(path)));
-  references.set(of, { before, added, written: [...paths].map((path) => basename(path)) });
+  references.set(of, { before, added, written });
   return references.get(of)!;
 }
 
@@ -74,21 +77,19 @@ function diskThatFirst(act: () => void): Disk {
   });
 }
 
-/** Returns a disk that inverts the first byte of each write to one file. Files are numbered by their first write. */
-function corruptingDisk(fileNumber: number): Disk {
+/** Returns a disk that inverts the first byte of the given writes. Writes are numbered from 0. */
+function corruptingDisk(numbers: readonly number[]): Disk {
   const disk = hastyDisk();
-  const paths = new Set<string>();
-  let isCorrupted = false;
-  return observedDisk(
-    ({ operation, path }) => {
-      isCorrupted = operation === 'write' && [...paths.add(path)][fileNumber] === path;
-    },
-    {
-      ...disk,
-      write: (fd, bytes, position) =>
-        disk.write(fd, isCorrupted ? Uint8Array.from(bytes).fill(~bytes[0]!, 0, 1) : bytes, position),
-    },
-  );
+  let number = 0;
+  return observedDisk(() => {}, {
+    ...disk,
+    write: (fd, bytes, position) =>
+      disk.write(
+        fd,
+        numbers.includes(number++) ? Uint8Array.from(bytes).fill(~bytes[0]!, 0, 1) : bytes,
+        position,
+      ),
+  });
 }
 
 const without = (tree: Tree, prefix: string): Tree =>
@@ -134,10 +135,16 @@ const UNVERIFIED_FILE = /^\.lost\.jsonl\.|\.old$|^\d+\.log$/;
 
 guarantee('rejects output that the disk stores wrongly', TEXT_OUTPUTS, async (t, of, { before, written }) => {
   assert.notDeepEqual(written, []);
-  for (const [number, name] of written.entries()) {
-    if (UNVERIFIED_FILE.test(name)) continue;
+  // Each fault corrupts all writes to one file, or only a trailer.
+  const faults = new Map<string, number[]>();
+  for (const [number, { path, isTrailer }] of written.entries()) {
+    if (UNVERIFIED_FILE.test(basename(path))) continue;
+    faults.set(path, [...(faults.get(path) ?? []), number]);
+    if (isTrailer) faults.set(`the trailer of ${path}`, [number]);
+  }
+  for (const [name, numbers] of faults) {
     const root = plant(t, before);
-    assert.notEqual(await outcomeOf(of, root, corruptingDisk(number)), 'no error', name);
+    assert.notEqual(await outcomeOf(of, root, corruptingDisk(numbers)), 'no error', name);
     assert.deepEqual(differences(readTree(root), before), [], name);
   }
 });

@@ -156,6 +156,16 @@ describe('edit of a backup', () => {
     await assert.rejects(editFile(t, { removeMembers: [voter.id] }, file), /it is the last voter/);
   });
 
+  test('writes nothing if the result would be damaged', async (t) => {
+    const dataDir = copyFixture(scratch(t), '3.6');
+    const [file, output] = [databaseIn(dataDir), join(scratch(t), 'out.db')];
+    const id = rowsIn(file, 'members')[0]!.replace('members/', '');
+    const learner = `{"id":${BigInt(`0x${id}`)},"peerURLs":["http://10.0.0.1:2380"],"isLearner":true}`;
+    await editRows(dataDir, 'members', { [id]: learner });
+    await assert.rejects(edit({ file, output }, SHRINK), /would be DAMAGED: every member/);
+    assert.deepEqual(readdirSync(dirname(output)), []);
+  });
+
   test('rejects a backup whose SHA-256 does not match', async (t) => {
     const [file, output] = [join(scratch(t), 'bad.db'), join(scratch(t), 'out.db')];
     const bytes = readFileSync(BACKUP);
