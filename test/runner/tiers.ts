@@ -162,7 +162,12 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
       'format/bolt/*',
     ],
   ],
-  full: ['cli/golden', 'oracle/verify', 'oracle/auth-matrix'],
+  full: [
+    ...within('oracle', 'auth-matrix verify convert disasters etcdctl ctl-admin ctl-kv'),
+    'oracle/auth-matrix on level',
+    'cli/golden',
+    ...within('crash', 'kills log-power faults moments'),
+  ],
 };
 
 function within(folder: string, names: string): string[] {
