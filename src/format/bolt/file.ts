@@ -5,7 +5,7 @@
 import { showBytes } from '../../bytes/order.ts';
 import type { Source } from '../../bytes/source.ts';
 import { CorruptError, type FindingSink, type Where } from '../../errors.ts';
-import { PageChecker } from './check.ts';
+import { type KeyBounds, PageChecker } from './check.ts';
 import { ReachablePages } from './reachable-pages.ts';
 import { BUCKET_HEADER, ELEMENT_BUCKET, HEADER_SIZE } from './layout.ts';
 import { type Meta, type Metas, readMetas } from './meta.ts';
@@ -34,6 +34,8 @@ export interface Leaves {
   readonly lostPageCount: number;
   /** Tree depth, known after the first leaf. */
   readonly depth: number;
+  /** Key range of the current leaf according to its branches. */
+  readonly bounds: KeyBounds;
 }
 
 export interface LeavesOptions extends WalkOptions {
@@ -137,6 +139,7 @@ export class BoltFile {
     return {
       lostPageCount: isDelivered ? 1 : 0,
       depth: 1,
+      bounds: { low: undefined, high: undefined },
       next() {
         if (isDelivered) return undefined;
         isDelivered = true;

@@ -44,6 +44,8 @@ export class LeafWalk {
   lostPageCount = 0;
   /** Depth of the leaves, counted from 1. Known after the first leaf. */
   depth = 0;
+  /** Key range of the current leaf according to its branches. */
+  bounds: KeyBounds = { low: undefined, high: undefined };
 
   constructor(pages: PageFile, root: number, checker: PageChecker, options: WalkOptions = {}) {
     this.#pages = pages;
@@ -125,6 +127,7 @@ export class LeafWalk {
     }
     if (page.isLeaf) {
       this.#checkDepth(page);
+      this.bounds = range;
       return page;
     }
     if (this.#levels.length >= TREE_DEPTH_MAX) {

@@ -35,15 +35,13 @@ export async function readLeaves(
     return { records, holes: [{ first: 1, last: Infinity }], usedPages, damage: undefined };
   const lostKey = new RecordView();
   let holeStart: number | undefined;
-  /** Begins a hole. `key` is the first revision key in it, if that is known. */
+  /** Begins a hole. `key` is its first revision key according to a branch, since a damaged leaf proves nothing. */
   const beginHole = (key: Uint8Array | undefined): void => {
     if (holeStart !== undefined) return;
     const last = records.at(-1);
-    const isNewRevision =
-      key !== undefined && !lostKey.decodeRevision(key, 0, key.length) && lostKey.sub === 0;
-    if (last && !isNewRevision && (!key || lostKey.main === last.main)) last.isRevisionEnd = false;
-    if (last && isNewRevision && lostKey.main > last.main) last.isRevisionEnd = true;
-    holeStart = last ? last.main + Number(last.isRevisionEnd !== false) : 1;
+    const isKeyKnown = key !== undefined && !lostKey.decodeRevision(key, 0, key.length);
+    if (last) last.isRevisionEnd = isKeyKnown && lostKey.main > last.main;
+    holeStart = last ? last.main + Number(last.isRevisionEnd) : 1;
   };
   let damagedPage: string | undefined;
   let damage: Finding | undefined;
@@ -60,8 +58,8 @@ export async function readLeaves(
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
     const isIntact = read.isIntact && damagedPage !== `page ${leaf.id}`;
+    if (!isIntact) beginHole(leaves.bounds.low);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.
-    if (!isIntact) beginHole(leaf.isInline ? undefined : leaf.key(0));
     if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);
     if (!isIntact) continue;
     const [first] = read.records;

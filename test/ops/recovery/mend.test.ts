@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { plainContext, recover } from '../../../src/index.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { put } from '../../store/apply/state-machine.ts';
@@ -10,29 +10,50 @@ import { scratch } from '../../support/scratch.ts';
 import { SimulatedMember, UNSYNCED_DISK } from '../../support/simulated-member.ts';
 
 const PAGE_SIZE = 4096;
-/** Numbers of puts in each transaction. A leaf holds about five. */
+/** Numbers of puts in each transaction. The larger ones span several leaves. */
 const TRANSACTION_SIZES = [3, 1, 4, 9, 2, 3, 7, 1, 3];
 
-test('reports every transaction of which only the first leaves remain', async (t) => {
+async function databaseOfTransactions(t: TestContext): Promise<Buffer> {
   const member = await SimulatedMember.start(t);
   for (const [number, size] of TRANSACTION_SIZES.entries()) {
     const puts = Array.from({ length: size }, (_, i) => put(`${number}/${i}`, 'v'.repeat(700)));
     member.apply({ txn: { success: puts.map((request) => ({ requestPut: request.put! })) } });
   }
-  const database = await member.commit();
-  const history = versionsIn(database);
+  return await member.commit();
+}
+
+/** Recovers a damaged copy of a database, and checks that the report names every difference. */
+async function assertReported(t: TestContext, database: Buffer, damaged: Buffer): Promise<void> {
+  const folder = scratch(t);
+  const [input, output, lost] = [join(folder, 'db'), join(folder, 'out.db'), join(folder, 'lost')];
+  writeFileSync(input, damaged);
+  const { revision } = await recover([input], { output, lost }, plainContext({ disk: UNSYNCED_DISK }));
+  const versions = versionsIn(readFileSync(output));
+  assertTruthful(versionsIn(database), { versions, revision, lost: readLost(lost) });
+}
+
+test('reports every transaction of which only the first leaves remain', async (t) => {
+  const database = await databaseOfTransactions(t);
   const leaves = [...new Set(mapDatabase(database).records.map(({ page }) => page))];
   assert.ok(leaves.length > 5);
-
   // Without any branch page, nothing names the first key of a missing leaf.
   for (let count = 1; count < leaves.length; count++) {
     const damaged = Buffer.alloc(database.length);
     for (const page of leaves.slice(0, count))
       database.copy(damaged, page * PAGE_SIZE, page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
-    const folder = scratch(t);
-    const [input, output, lost] = [join(folder, 'db'), join(folder, 'out.db'), join(folder, 'lost')];
-    writeFileSync(input, damaged);
-    const { revision } = await recover([input], { output, lost }, plainContext({ disk: UNSYNCED_DISK }));
-    assertTruthful(history, { versions: versionsIn(readFileSync(output)), revision, lost: readLost(lost) });
+    await assertReported(t, database, damaged);
+  }
+});
+
+test('does not trust the first key of a damaged leaf to show where a transaction ends', async (t) => {
+  const database = await databaseOfTransactions(t);
+  const { records } = mapDatabase(database);
+  for (const { keyStart } of records.filter(({ page }, i) => page !== records[i - 1]?.page)) {
+    // These are the lowest byte of the main revision, the separator, and the lowest byte of the sub revision.
+    for (const offset of [7, 8, 16]) {
+      const damaged = Buffer.from(database);
+      damaged[keyStart + offset]! ^= 1;
+      await assertReported(t, database, damaged);
+    }
   }
 });
