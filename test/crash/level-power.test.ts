@@ -18,7 +18,7 @@ import { type DiskCall, hastyDisk } from '../support/faulty-disk.ts';
 import { assertLevelSound, contentOfLevel } from '../support/level-content.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
-import { fullOnly, isFull, SEED } from '../support/tier.ts';
+import { SEED } from '../support/tier.ts';
 import { type Acknowledged, sameContent } from './backend-run.ts';
 import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { randomSectorLuck } from './sector-cut.ts';
@@ -27,7 +27,7 @@ import { runTraced, tracedCalls, traceSkip as skip } from './traced-disk.ts';
 import { plantTree, type Tree } from './tree.ts';
 
 const ROUNDS = 40;
-const IMAGES = isFull ? 1000 : 250;
+const IMAGES = 1000;
 const VICTIM = fileURLToPath(new URL('./level-victim.js', import.meta.url));
 const NO_TREE: Tree = new Map();
 const tally = new Tally('power cuts under LevelDB, by the last operation and what was left', [
@@ -121,7 +121,7 @@ describe('LevelDB survives a power failure', { skip }, () => {
     assert.deepEqual(problems.slice(0, 5), [], `${problems.length} problems`);
   });
 
-  test('detects a commit that is not synced', { skip: fullOnly }, async (t) => {
+  test('detects a commit that is not synced', async (t) => {
     const run = record(t, SEED + 1);
     const calls = run.calls.filter(({ operation, path }) => operation !== 'sync' || !path.endsWith('.log'));
     const countAt = (before: number): number =>

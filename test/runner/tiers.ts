@@ -135,11 +135,8 @@ export const GATE = [
     'fuzz',
     'known-damage level-damage log-damage log-reading pages-damage recover report-secrets services',
   ),
-  ...within(
-    'crash',
-    'backend-faults backend-power faults level-power level-rebuild log-faults log-power power',
-  ),
-  ...within('crash', 'server-power cases guarantees'),
+  ...within('crash', 'backend-faults backend-power faults level-rebuild log-faults log-power power'),
+  ...within('crash', 'cases guarantees'),
   ...within('oracle', 'agreement api defrag disasters edit migrate restore take-over'),
   'release/restore',
 ];
@@ -150,7 +147,7 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
   gate: [
     ...within('oracle', 'disasters migrate api restore defrag take-over edit'),
     'cli/golden',
-    ...within('crash', 'log-faults faults log-power backend-faults backend-power server-power level-rebuild'),
+    ...within('crash', 'log-faults faults log-power backend-faults backend-power level-rebuild'),
     ...within('fuzz', 'bundle-verdicts recover advice'),
     ...[
       'check/*',
