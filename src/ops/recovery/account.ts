@@ -204,12 +204,14 @@ function* doubtfulKeys({
   records,
   revision,
   lost,
+  partial,
   contradictedRevision,
   isOpenEnded,
 }: Salvaged): Generator<AffectedKey> {
   for (const record of records.filter(({ doubt }) => DAMAGE_DOUBTS.includes(doubt)))
     yield { key: keyValue.decode(readRecord(record)).key, doubt: record.doubt!, revision: record.main };
-  const lastLost = isOpenEnded ? revision : Math.max(lost.at(-1)?.last ?? 0, contradictedRevision);
+  const lastHole = Math.max(lost.at(-1)?.last ?? 0, partial.at(-1)?.last ?? 0);
+  const lastLost = isOpenEnded ? revision : Math.max(lastHole, contradictedRevision);
   for (let id = 0; id < keys.idCount; id++) {
     if (!keys.seek(id) || keys.main > revision) continue;
     const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest[id]!;

@@ -72,15 +72,21 @@ export function lostRevisions(records: readonly FoundRecord[], after: number, up
   return lost;
 }
 
-/** Returns the revisions in `(after, upTo]` that end with a leaf whose successor is missing. */
-function partialRevisions(records: readonly FoundRecord[], after: number, upTo: number): RevisionRange[] {
+/**
+ * Returns the revisions in `(after, upTo]` whose last changes may be missing: a branch names a further record, or the
+ * revision ends with a leaf whose successor is missing.
+ */
+function partialRevisions(set: RecordSet, after: number, upTo: number): RevisionRange[] {
+  const { records } = set;
+  const unfinished = new Set(set.continuations.flatMap(({ main, sub }) => (set.find(main, sub) ? [] : main)));
   const partial: RevisionRange[] = [];
   for (let i = partitionPoint(records, ({ main }) => main <= after); i < records.length; i++) {
     const { main, isRevisionEnd } = records[i]!;
-    if (main > upTo) break;
     const next = records[i + 1];
-    const isContinued = next?.main === main || (next?.main === main + 1 && next.sub === 0);
-    if (isRevisionEnd === undefined && !isContinued) appendRange(partial, main, main);
+    if (main > upTo) break;
+    if (next?.main === main) continue;
+    const isFollowed = next?.main === main + 1 && next.sub === 0;
+    if (unfinished.has(main) || !(isRevisionEnd ?? isFollowed)) appendRange(partial, main, main);
   }
   return partial;
 }
@@ -91,10 +97,10 @@ export async function mend(job: MendJob): Promise<Mended> {
   const lost = subtractRanges(lostRevisions(records, job.compactRevision, revision), confirmed);
   const partial = [confirmed, lost].reduce<RevisionRange[]>(
     subtractRanges,
-    partialRevisions(set.records, job.compactRevision, revision),
+    partialRevisions(set, job.compactRevision, revision),
   );
   const unknown = unknownRevisions(set, job.compactRevision, confirmed);
-  const firstHole = (unknown[0] ?? lost[0])?.first ?? Infinity;
+  const firstHole = Math.min(...[unknown, lost, partial].map(([range]) => range?.first ?? Infinity));
   const isProvenLive = proofOfLife(job);
   const hasSurvived = (record: FoundRecord): boolean => set.hasSurvived(record, job.compactRevision);
   const isKept = (record: FoundRecord): boolean => hasSurvived(record) && !set.isCompacted(record);

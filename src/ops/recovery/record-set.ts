@@ -32,11 +32,14 @@ export class RecordSet {
   /** The best copy of each record, in revision order. */
   records: FoundRecord[] = [];
   readonly coverages: RecordCoverage[] = [];
+  /** The positions at which a branch shows that a transaction continues in a damaged page. */
+  continuations: TreeLeaves['continuations'] = [];
   /** Number of records that were compared between different files, by outcome. */
   readonly #compared = { equal: 0, different: 0 };
 
   /** Adds the records of a tree's intact leaves. */
-  addTree(tree: StateTree, { records, holes }: TreeLeaves): void {
+  addTree(tree: StateTree, { records, holes, continuations }: TreeLeaves): void {
+    this.continuations = this.continuations.concat(continuations);
     const { revision, compactRevision, finishedRevision } = tree;
     const ranges = subtractRanges([{ first: 1, last: revision }], holes);
     // Without the marks, a record that is absent may have been compacted at any revision.

@@ -2,7 +2,7 @@
  * Builds one state from the intact records of damaged databases.
  *
  * 1. The trees of all files provide the records that are reachable.
- * 2. If revisions are missing, a scan of all other pages provides more.
+ * 2. If pages or revisions are missing, a scan of all other pages provides more.
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
  * 4. `mend.ts` makes the history consistent.
  */
@@ -134,11 +134,12 @@ function describeHoles({ lost, partial, unknown, contradictedRevision }: Mended,
   return losses;
 }
 
-/** Reads the trees and, if revisions are missing, all other pages. */
+/** Reads the trees and, if pages or revisions are missing, all other pages. */
 async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateTree[]; tip: Tip }> {
   const { replayed, pacer } = job;
   const set = new RecordSet();
   const files = [];
+  let hasSkippedPage = false;
   for (const database of job.databases.slice(0, DATABASES_MAX)) {
     const paged = { source: database.lenient, pageSize: database.pageSize, pacer };
     const { trees, by } = await treesOf(database, () => scanRoots(paged));
@@ -146,8 +147,10 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
     const usedPages = known?.usedPages ?? database.newPageSet();
     // A tree without its compaction marks cannot show which records are missing, so the previous one is read too.
     for (const tree of trees.slice(0, trees[0]?.index === undefined && database.older ? 2 : 1)) {
-      const leaves = tree === trees[0] ? known : undefined;
-      set.addTree(tree, leaves ?? (await readLeaves(tree, database.newOrigin(by), usedPages, pacer)));
+      const cached = tree === trees[0] ? known : undefined;
+      const leaves = cached ?? (await readLeaves(tree, database.newOrigin(by), usedPages, pacer));
+      set.addTree(tree, leaves);
+      hasSkippedPage ||= leaves.hasSkippedPage;
     }
     files.push({ database, paged, usedPages, trees });
   }
@@ -162,9 +165,10 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
   const { revision = 1, compactRevision = -1 } = newest ?? {};
   const isEndCertain = newest?.isOpenEnded === false && files.every(({ database }) => database.isRootCertain);
   const hasHoles =
+    hasSkippedPage ||
     lostRevisions(set.records, compactRevision, revision).length +
       unknownRevisions(set, compactRevision, []).length >
-    0;
+      0;
   // A file with a wrong SHA-256 may have filled a hole with a wrong record, of which another file has a good copy.
   const isAltered = files.length > 1 && files.some(({ database }) => database.digest === 'wrong');
   for (const { database, paged, usedPages } of hasHoles || isAltered || !isEndCertain ? files : [])

@@ -13,6 +13,10 @@ export interface TreeLeaves {
   records: FoundRecord[];
   /** The revisions that damaged pages may have held. */
   holes: RevisionRange[];
+  /** The first record of each damaged page that begins within a transaction, according to its branch. */
+  continuations: Array<Pick<FoundRecord, 'main' | 'sub'>>;
+  /** Whether a page was left to the page scan. It may hold only a part of one revision, which leaves no hole. */
+  hasSkippedPage: boolean;
   /** The pages of the intact leaves, with one byte per page. */
   usedPages: Uint8Array;
   /** The first damaged page. */
@@ -31,17 +35,30 @@ export async function readLeaves(
   const bucket = bolt.bucket('key');
   const records: FoundRecord[] = [];
   const holes: RevisionRange[] = [];
+  const continuations: TreeLeaves['continuations'] = [];
   if (!bucket || tree.isStale)
-    return { records, holes: [{ first: 1, last: Infinity }], usedPages, damage: undefined };
+    return {
+      records,
+      holes: [{ first: 1, last: Infinity }],
+      continuations,
+      hasSkippedPage: true,
+      usedPages,
+      damage: undefined,
+    };
   const lostKey = new RecordView();
   let holeStart: number | undefined;
-  /** Begins a hole. `key` is its first revision key according to a branch, since a damaged leaf proves nothing. */
-  const beginHole = (key: Uint8Array | undefined): void => {
+  let hasSkippedPage = false;
+  /** Adds a damaged page to the current hole. `key` is its first revision key according to its branch. */
+  const addToHole = (key: Uint8Array | undefined, isLost: boolean): void => {
+    hasSkippedPage = true;
+    const isKeyKnown = key !== undefined && !lostKey.decodeRevision(key, 0, key.length);
+    if (isKeyKnown && lostKey.sub > 0) continuations.push({ main: lostKey.main, sub: lostKey.sub });
     if (holeStart !== undefined) return;
     const last = records.at(-1);
-    const isKeyKnown = key !== undefined && !lostKey.decodeRevision(key, 0, key.length);
-    if (last) last.isRevisionEnd = isKeyKnown && lostKey.main > last.main;
-    holeStart = last ? last.main + Number(last.isRevisionEnd) : 1;
+    const isRevisionEnd = isKeyKnown && lostKey.main > (last?.main ?? 0);
+    // If the page is readable, its branch may be the damaged one, and the page scan may find all of its records.
+    if (last && (isRevisionEnd || isLost)) last.isRevisionEnd = isRevisionEnd;
+    holeStart = last ? last.main + Number(isRevisionEnd) : 1;
   };
   let damagedPage: string | undefined;
   let damage: Finding | undefined;
@@ -53,12 +70,12 @@ export async function readLeaves(
       damage ??= finding;
     },
   });
-  const leaves = bolt.leaves(bucket, { checker, onLost: ({ low }) => beginHole(low) });
+  const leaves = bolt.leaves(bucket, { checker, onLost: ({ low }) => addToHole(low, true) });
   const reader = new LeafReader(origin);
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
     const isIntact = read.isIntact && damagedPage !== `page ${leaf.id}`;
-    if (!isIntact) beginHole(leaves.bounds.low);
+    if (!isIntact) addToHole(leaves.bounds.low, leaf.isInline);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.
     if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);
     if (!isIntact) continue;
@@ -71,5 +88,5 @@ export async function readLeaves(
   if (holeStart !== undefined || tree.isOpenEnded)
     appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
   else if (records.length > 0) records.at(-1)!.isRevisionEnd = true;
-  return { records, holes, usedPages, damage };
+  return { records, holes, continuations, hasSkippedPage, usedPages, damage };
 }
