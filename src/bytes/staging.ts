@@ -238,9 +238,10 @@ class StagedFile implements Staged {
 
   rollback(): void {
     const kept = this.#rollbackPath;
+    if (kept === undefined && !this.#isCommitStarted) return;
     const now = inodeOf(this.path);
     if (kept === undefined) {
-      if (this.#isCommitStarted && now !== undefined) this.#disk.remove(this.path);
+      if (now !== undefined) this.#disk.remove(this.path);
     } else if (inodeOf(kept) !== undefined) {
       if (inodeOf(kept) === now) this.#disk.remove(kept);
       else this.#unlink(this.path, () => this.#disk.rename(kept, this.path));
