@@ -68,7 +68,9 @@ export function writeTrailer({ disk, fd, path }: NewFile, sha256: Uint8Array, po
   disk.write(fd, sha256, position);
   const source = openFile(path);
   try {
-    if (compareBytes(readAt(source, position, sha256.length), sha256) !== 0) throw readBackMismatch(path);
+    const isWhole = source.size >= position + sha256.length;
+    if (!isWhole || compareBytes(readAt(source, position, sha256.length), sha256) !== 0)
+      throw readBackMismatch(path);
   } finally {
     source.close();
   }
