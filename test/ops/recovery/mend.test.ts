@@ -15,8 +15,8 @@ import { SimulatedMember, UNSYNCED_DISK } from '../../support/simulated-member.t
 const PAGE_SIZE = 4096;
 /** Offsets in a revision key: the lowest byte of the main revision, the separator, and both ends of the sub revision. */
 const KEY_OFFSETS = [7, 8, 9, 16];
-/** Numbers of puts in each transaction. The larger ones span several leaves. */
-const TRANSACTION_SIZES = [3, 1, 4, 9, 2, 3, 7, 1, 3];
+/** Numbers of puts in each transaction. A leaf holds four, so two leaves hold only the end of a transaction. */
+const TRANSACTION_SIZES = [3, 1, 4, 8, 2, 3, 7, 1, 3];
 
 async function databaseOfTransactions(t: TestContext): Promise<Buffer> {
   const member = await SimulatedMember.start(t);
