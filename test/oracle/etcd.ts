@@ -88,7 +88,8 @@ function headerOf(value: unknown): ResponseHeader {
 
 /** Runs etcdctl against a server and throws unless it exits with 0. */
 export function ask(target: Target, args: readonly string[], timeoutMs = HANG_MS): Promise<ToolResult> {
-  const user = target.user === undefined ? [] : [`--user=${target.user}`];
+  // A login counts towards the dial timeout, which is 2 s by default.
+  const user = target.user === undefined ? [] : [`--user=${target.user}`, `--dial-timeout=${timeoutMs}ms`];
   const options = { endpoint: target.endpoint, timeoutMs };
   // etcdctl's own limit is 5 s for a short command.
   return succeeded(etcdctl(target.version, [...user, `--command-timeout=${timeoutMs}ms`, ...args], options));
