@@ -8,7 +8,7 @@ import { escapeControls } from '../bytes/go-text.ts';
 import { type Context, type Log, plainContext } from '../ops/context.ts';
 import type { CommandCall } from './command.ts';
 import { endNow, EXIT_CODES } from './exit.ts';
-import { onBeforeText, writeError, writeProgress } from './output.ts';
+import { onBeforeText, writeData, writeError, writeProgress } from './output.ts';
 import { encodeJson } from './print/json.ts';
 import type { ReportValue } from './print/report.ts';
 import { Progress } from './progress.ts';
@@ -31,7 +31,7 @@ export function makeContext(options: ContextOptions): Context {
   const tell = options.style.compat
     ? (line: string) => log.info({}, line)
     : (line: string) => writeError(`${escapeControls(line)}\n`);
-  return plainContext({ log, signal: stopSignal(), tell, ...progressOnTerminal() });
+  return plainContext({ log, signal: stopSignal(), tell, stdout: writeData, ...progressOnTerminal() });
 }
 
 interface LogOptions {

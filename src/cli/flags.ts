@@ -6,6 +6,7 @@
  */
 import { parseDuration } from '../bytes/duration.ts';
 import { UsageError } from '../errors.ts';
+import type { OutputKind } from '../ops/output-name.ts';
 
 interface FlagBase {
   /** One line of help. */
@@ -24,6 +25,8 @@ interface FlagBase {
   isHidden?: boolean;
   /** Heading in the help text. */
   group?: string;
+  /** Set if the value names an output. Names that this kind cannot follow are refused before the command runs. */
+  writes?: OutputKind;
 }
 
 export type Flag = FlagBase &

@@ -1,7 +1,7 @@
 /**
  * Writes data to stdout and everything else to stderr. Writes are synchronous, so nothing is lost at exit. If the
  * reader closes the pipe, as `head` does, further output is dropped, but the command still returns its normal exit
- * code.
+ * code. That does not apply to {@link writeData}.
  */
 import { writeSync } from 'node:fs';
 import { escapeControlsInLines } from '../bytes/go-text.ts';
@@ -17,6 +17,8 @@ const UNIT_BYTES_MAX = 3;
 const SHORT_TEXT_MAX = 32;
 
 const closed = new Set<number>();
+/** Descriptor that receives reports. */
+let reportFd = STDOUT;
 let beforeText = (): void => {};
 let gathered = Buffer.alloc(0);
 let gatheredSize = 0;
@@ -24,7 +26,25 @@ let gatheredSize = 0;
 export function writeOut(part: string | Uint8Array): void {
   flush();
   beforeText();
-  writeAll(STDOUT, part);
+  writeAll(reportFd, part);
+}
+
+/** Runs a command whose output file is stdout. Meanwhile, everything but {@link writeData} goes to stderr. */
+export async function withStdoutReserved<T>(run: () => Promise<T>): Promise<T> {
+  reportFd = STDERR;
+  try {
+    return await run();
+  } finally {
+    flush();
+    reportFd = STDOUT;
+  }
+}
+
+/** Writes a part of an output file to stdout. Throws `io.failed` if the reader has closed the pipe. */
+export function writeData(bytes: Uint8Array): void {
+  writeAll(STDOUT, bytes);
+  if (closed.has(STDOUT))
+    throw new ToolError('io.failed', 'stdout was closed before the output was complete');
 }
 
 /** Writes a report to stdout with control characters escaped. Stored data goes through {@link writeOut} instead. */
@@ -49,7 +69,7 @@ export function writeSoon(part: string | Uint8Array): boolean {
       gatheredSize += part.length;
     }
   }
-  return !closed.has(STDOUT);
+  return !closed.has(reportFd);
 }
 
 function gatherText(text: string): void {

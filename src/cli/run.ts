@@ -6,6 +6,7 @@ import type { CommandCall, Command } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type Ending, endingOf, exitCodeOf } from './exit.ts';
 import { flagText, flagValues } from './flags.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
+import type { NamedOutput } from './output-names.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
 import { chooseStyle, COMPAT_VARIABLE, type Style, styleOf } from './style.ts';
 
@@ -92,18 +93,35 @@ async function runCommand(
   const flags = await readFlags(command, line);
   checkOperands(command, line.operands, style);
   checkRequired(command, line);
-  const [operand] = line.operands;
-  if (command.isHashed && operand !== undefined) (await import('../bytes/sha256.ts')).prepareSha256(operand);
-  const ending = await command.run({
+  const call: CommandCall = {
     operands: line.operands,
     flags,
     given: line.given,
     environment,
     style,
     context: () => openContext(command, flags, style),
-  });
+  };
+  const start = async (): Promise<Ending | void> => {
+    const [operand] = line.operands;
+    if (command.isHashed && operand !== undefined)
+      (await import('../bytes/sha256.ts')).prepareSha256(operand);
+    return command.run(call);
+  };
+  const outputs = outputsOf(command, flags);
+  const ending = await (outputs.length === 0
+    ? start()
+    : (await import('./output-names.ts')).withOutputs(outputs, start));
   endOutput();
   return codeOf(ending ?? 'good', style, { command });
+}
+
+function outputsOf(command: Command, values: Readonly<Record<string, unknown>>): NamedOutput[] {
+  return Object.entries(command.flags).flatMap(([flag, { writes: kind }]) => {
+    const name = values[flag];
+    return kind && typeof name === 'string'
+      ? [{ name, kind, label: `${command.name} ${flagText(flag)}` }]
+      : [];
+  });
 }
 
 function codeOf(

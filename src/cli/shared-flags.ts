@@ -73,7 +73,12 @@ export const SHARED_FLAGS = {
   json: { kind: 'boolean', text: 'Print JSON, like --write-out json' },
   'wal-dir': { kind: 'text', text: 'Use this WAL directory instead of the one in the data directory' },
   'data-dir': { kind: 'text', text: 'Use this data directory (the one that contains member/)' },
-  output: { kind: 'text', short: 'o', text: 'Write the result to this path, which must not exist' },
+  output: {
+    kind: 'text',
+    short: 'o',
+    writes: 'plain',
+    text: 'Write the result to this path, which must not exist',
+  },
   'dry-run': { kind: 'boolean', text: 'Run all checks and show the result without writing' },
   'no-lock': {
     kind: 'boolean',

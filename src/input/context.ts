@@ -18,4 +18,6 @@ export interface Context {
   progress?: (label: string) => ProgressSink;
   /** Receives informational lines, such as a note about a step that takes extra time or disk space. */
   tell?: (line: string) => void;
+  /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
+  stdout?: (bytes: Uint8Array) => void;
 }

@@ -1,9 +1,7 @@
-/** Checks the path of a target before a command writes to it, and writes small targets. */
+/** Checks the path of a target before a command writes to it. */
 import { dirname, resolve } from 'node:path';
 import { entryAt, listNames, nearestExisting } from '../bytes/directory.ts';
-import type { Disk } from '../bytes/disk.ts';
 import { identityOf } from '../bytes/open-file-holders.ts';
-import { stageFile } from '../bytes/staging.ts';
 import { RefusedError, UsageError } from '../errors.ts';
 
 /** Throws `restore.target-exists` if the path exists, and `usage` if it is empty. */
@@ -53,18 +51,4 @@ function identify(path: string): string | undefined {
 export function assertAbsentOrEmpty(path: string): void {
   if (entryAt(path)?.isDirectory() && listNames(path).length === 0) return;
   assertAbsent(path);
-}
-
-/** Writes a text file atomically. Throws if the path exists. */
-export function writeNewText(
-  disk: Disk,
-  { path, text, mode }: { path: string; text: string; mode: number },
-): void {
-  const staged = stageFile(disk, path, { mode });
-  try {
-    staged.write(Buffer.from(text), 0);
-    staged.commitNew();
-  } finally {
-    staged.discard();
-  }
 }

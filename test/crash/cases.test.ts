@@ -23,7 +23,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'wal verify': ONLY_PLANS,
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore and defrag, which have cases',
-  report: 'writes one file with `writeNewText`, as `db map` does; its content differs between worlds',
+  report: 'writes one file with `OutputFile`, as `db map` does; its content differs between worlds',
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
 };
 

@@ -11,7 +11,11 @@ const FLAGS = {
   output: SHARED_FLAGS.output,
   until: SHARED_FLAGS.until,
   'keep-tail': SHARED_FLAGS['keep-tail'],
-  lost: { kind: 'text', text: 'List every loss and every affected key in this new file, as JSON lines' },
+  lost: {
+    kind: 'text',
+    writes: 'plain',
+    text: 'List every loss and every affected key in this new file, as JSON lines',
+  },
   'wal-dir': SHARED_FLAGS['wal-dir'],
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
 } as const satisfies Flags;

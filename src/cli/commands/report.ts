@@ -10,7 +10,11 @@ import { choosePrinter, formatOf } from '../print/printer.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {
-  output: { ...SHARED_FLAGS.output, text: 'Write the HTML file to this path, which must not exist' },
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the HTML to this new file; - is stdout, and .gz is gzip',
+  },
   'hide-keys': { kind: 'boolean', text: 'Replace the names of keys, prefixes and namespaces with numbers' },
   depth: {
     kind: 'integer',

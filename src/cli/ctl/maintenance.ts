@@ -29,6 +29,35 @@ function showAlarms(display: Display, response: ResponseOf<'Alarm'>): void {
 const explicitTimeoutMs = ({ flags, given }: CtlCall): number | undefined =>
   given.has('command-timeout') ? flags['command-timeout'] : undefined;
 
+async function saveBackup(call: CtlCall, output: string): Promise<void> {
+  const { TIMER_MS_MAX } = await import('../../client/client-stream.ts');
+  const { endpoints, ...connection } = await clientOptions(call.flags, call.stdin);
+  if (endpoints.length !== 1)
+    throw new CtlError(
+      'interrupted',
+      `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
+    );
+  const { fetchSnapshot } = await import('../../ops/snapshot/fetch.ts');
+  const context = await call.context();
+  const timeoutMs = explicitTimeoutMs(call);
+  const deadline =
+    timeoutMs === undefined
+      ? []
+      : [AbortSignal.timeout(Math.min(Math.max(0, Math.ceil(timeoutMs)), TIMER_MS_MAX))];
+  const signal = AbortSignal.any([context.signal!, ...deadline]);
+  const options = { ...connection, endpoint: endpoints[0]!, output, canReplace: true };
+  const { serverVersion } = await fetchSnapshot(options, { ...context, signal }).catch((error: unknown) => {
+    if (!(error instanceof ToolError)) throw error;
+    if (error.code === 'interrupted' && deadline[0]?.aborted)
+      throw new CtlError('interrupted', 'context deadline exceeded');
+    throw new CtlError('interrupted', error.message, {
+      cause: error,
+      ...(error.hint && { hint: error.hint }),
+    });
+  });
+  writeOut(lines(`Snapshot saved at ${output}`, serverVersion ? `Server version ${serverVersion}` : []));
+}
+
 export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
   defineCtlCommand({
     name: 'alarm list',
@@ -87,35 +116,9 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     flags: {},
     examples: [['snapshot save backup.db', 'save a backup']],
     async run(call) {
-      const { TIMER_MS_MAX } = await import('../../client/client-stream.ts');
-      const output = call.operands[0]!;
-      const { endpoints, ...connection } = await clientOptions(call.flags, call.stdin);
-      if (endpoints.length !== 1)
-        throw new CtlError(
-          'interrupted',
-          `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
-        );
-      const { fetchSnapshot } = await import('../../ops/snapshot/fetch.ts');
-      const context = await call.context();
-      const timeoutMs = explicitTimeoutMs(call);
-      const deadline =
-        timeoutMs === undefined
-          ? []
-          : [AbortSignal.timeout(Math.min(Math.max(0, Math.ceil(timeoutMs)), TIMER_MS_MAX))];
-      const signal = AbortSignal.any([context.signal!, ...deadline]);
-      const options = { ...connection, endpoint: endpoints[0]!, output, canReplace: true };
-      const { serverVersion } = await fetchSnapshot(options, { ...context, signal }).catch(
-        (error: unknown) => {
-          if (!(error instanceof ToolError)) throw error;
-          if (error.code === 'interrupted' && deadline[0]?.aborted)
-            throw new CtlError('interrupted', 'context deadline exceeded');
-          throw new CtlError('interrupted', error.message, {
-            cause: error,
-            ...(error.hint && { hint: error.hint }),
-          });
-        },
-      );
-      writeOut(lines(`Snapshot saved at ${output}`, serverVersion ? `Server version ${serverVersion}` : []));
+      const { withOutputs } = await import('../output-names.ts');
+      const name = call.operands[0]!;
+      await withOutputs([{ name, kind: 'stream', label: 'snapshot save' }], () => saveBackup(call, name));
     },
   }),
   defineCtlCommand({

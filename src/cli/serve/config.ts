@@ -1,6 +1,7 @@
 /** Derives the server configuration from settings, as etcd does. */
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';
+import { assertOutputName, formOf } from '../../ops/output-name.ts';
 import {
   checkConfig,
   defaultConfig,
@@ -110,6 +111,8 @@ function targetOf(settings: Settings, notes: SettingNote[]): Target {
     for (const name of ['rev', 'until', 'scratch', 'insecure-skip-auth'] as const)
       if (settings.isGiven(name))
         throw wrong(settings, name, `goes with ${flagText('snapshot')}: it does not apply to a member`);
+    for (const name of ['data-dir', 'wal-dir'] as const)
+      assertOutputName(settings.text(name) ?? '', 'plain', settings.origin(name));
     const given = settings.text('data-dir');
     const dataDir = given || `${settings.text('name')}.etcd`;
     if (!given)
@@ -379,5 +382,10 @@ function outputsOf(settings: Settings): string[] {
   }
   if (given.includes('/dev/null')) return [];
   const outputs = given.length === 0 ? ['default'] : given;
-  return [...new Set(outputs.map((output) => (output === 'default' ? 'stderr' : output)))];
+  // Unlike other outputs, a log may go to a device or a pipe.
+  for (const output of outputs.filter((name) => ['gzip', 'packed'].includes(formOf(name))))
+    assertOutputName(output, 'plain', settings.origin('log-outputs'));
+  return [
+    ...new Set(outputs.map((name) => (name === 'default' ? 'stderr' : name === '-' ? 'stdout' : name))),
+  ];
 }

@@ -1,4 +1,4 @@
-/** Sends a bundle to a file, a command or a callback. A file is committed only after it has been read back. */
+/** Sends an archive to a file, a command or a callback. A file is committed only after it has been read back. */
 import { createHash } from 'node:crypto';
 import { startSha256 } from '../../bytes/sha256.ts';
 import { stageFile } from '../../bytes/staging.ts';
@@ -9,7 +9,15 @@ import { CommandInput } from './command.ts';
 
 const BUNDLE_MODE = 0o600;
 
-export type Destination = { file: string } | { command: string } | { write: Write };
+interface FileDestination {
+  file: string;
+  /** File mode. Defaults to 0600. */
+  mode?: number;
+  /** Replaces an existing file atomically. */
+  canReplace?: boolean;
+}
+
+export type Destination = FileDestination | { command: string } | { write: Write };
 
 interface Taker {
   write: Write;
@@ -49,13 +57,14 @@ export async function deliver(
 }
 
 function takerOf(to: Destination, prove: Content['prove'], context: Context): Taker {
-  if ('file' in to) return fileTaker(to.file, prove, context);
+  if ('file' in to) return fileTaker(to, prove, context);
   if ('command' in to) return new CommandInput(to.command, context);
   return { write: to.write, finish: async () => {}, discard: async () => {} };
 }
 
-function fileTaker(path: string, prove: Content['prove'], { disk }: Context): Taker {
-  const staged = stageFile(disk, path, { mode: BUNDLE_MODE });
+function fileTaker(to: FileDestination, prove: Content['prove'], { disk }: Context): Taker {
+  const { file: path, mode = BUNDLE_MODE, canReplace } = to;
+  const staged = stageFile(disk, path, { mode });
   let size = 0;
   return {
     write(bytes) {
@@ -72,7 +81,8 @@ function fileTaker(path: string, prove: Content['prove'], { disk }: Context): Ta
         });
       }
       await prove(staged.temporary);
-      staged.commitNew();
+      if (canReplace) staged.commit();
+      else staged.commitNew();
     },
     async discard() {
       staged.discard();

@@ -1,4 +1,4 @@
-/** Verifies a new bundle by reading it back with the ordinary archive reader. */
+/** Verifies a new archive by reading it back with the ordinary archive reader. */
 import { createHash } from 'node:crypto';
 import { CorruptError } from '../../errors.ts';
 import { readParts } from '../../format/archive/reader.ts';
@@ -9,7 +9,7 @@ export interface ExpectedPart {
   sha256: string;
 }
 
-/** The limits for untrusted archives do not apply to a bundle that was just written. */
+/** The limits for untrusted archives do not apply to one that was just written. */
 const LIMITS = { sizeBytesMax: Infinity, ratioMax: Infinity, entriesMax: Infinity };
 
 /** Throws `CorruptError` unless the file at `path` holds these parts, in this order and nothing else. */
@@ -19,7 +19,7 @@ export async function assertReadsBack(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const fail = (message: string): never => {
-    throw new CorruptError('backup.digest', `the bundle does not read back as it was written: ${message}`, {
+    throw new CorruptError('backup.digest', `the archive does not read back as it was written: ${message}`, {
       where: { file: path },
       hint: 'write to another disk: this disk or the memory is faulty',
     });

@@ -1,7 +1,7 @@
 /** `report`: writes the results of `snapshot verify`, `du`, `db map` and `diff` as one HTML file. */
 import type { VerifyReport } from '../../check/report.ts';
 import type { Context } from '../context.ts';
-import { assertAbsent, assertOutside, writeNewText } from '../output-path.ts';
+import { OutputFile } from '../output-file.ts';
 import { type FigureOptions, gatherFigures } from './figures.ts';
 import { renderPage } from './page.ts';
 import { Redaction } from './redaction.ts';
@@ -28,11 +28,11 @@ export async function writeHtmlReport(
   context: Context,
 ): Promise<HtmlReport> {
   const { output, other, walDir, hidesKeys = false } = options;
-  assertAbsent(output);
-  assertOutside(output, ...[path, other, walDir].filter((input) => input !== undefined));
+  const paths = [path, other, walDir].filter((input) => input !== undefined);
+  const file = new OutputFile(output, { inputs: paths }, context);
   const figures = await gatherFigures(path, options, context);
   const text = renderPage(figures, new Redaction({ hidesKeys }));
-  writeNewText(context.disk, { path: output, text, mode: 0o600 });
+  await file.writeText(text);
   const inputs = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
   return { output, sizeBytes: Buffer.byteLength(text), inputs };
 }

@@ -3,22 +3,20 @@
  * verified in full before the commit. etcdctl keeps the file even if it is damaged.
  */
 import { Pacer } from '../../bytes/pacer.ts';
-import { type StagedFile, stageFile } from '../../bytes/staging.ts';
+import type { StagedFile } from '../../bytes/staging.ts';
 import type { Client } from '../../client/client.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
 import { IncomingBackup } from '../../format/backup/incoming.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../context.ts';
-import { assertAbsent } from '../output-path.ts';
+import { OutputFile } from '../output-file.ts';
 import { assertBackupUndamaged } from '../sound.ts';
 
 export type { EndpointOptions };
 
-const BACKUP_MODE = 0o600;
-
 export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
-  /** Path of the backup to create. It must not exist, unless `canReplace` is set. */
+  /** Path of the backup to create. It must not exist, unless `canReplace` is set. `-` is stdout, and `.gz` is gzip. */
   output: string;
   /** Replaces an existing file atomically, once the new backup is verified. */
   canReplace?: boolean | undefined;
@@ -40,26 +38,15 @@ export interface FetchReport {
 export async function fetchSnapshot(options: FetchOptions, context: Context): Promise<FetchReport> {
   const began = performance.now();
   const { endpoint, output } = options;
-  if (!options.canReplace || output === '') assertAbsent(output);
+  const file = new OutputFile(output, { canReplace: options.canReplace }, context);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('fetching') });
-  const staged = stageFile(context.disk, output, { mode: BACKUP_MODE });
-  try {
+  const saved = await file.write(async (staged) => {
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
     staged.seal();
     const { facts } = await assertBackupUndamaged(staged.temporary, context);
-    if (options.canReplace) staged.commit();
-    else staged.commitNew();
-    return {
-      ...fetched,
-      endpoint,
-      output,
-      revision: Number(facts['revision'] ?? 0),
-      keyCount: Number(facts['keys'] ?? 0),
-      tookMs: performance.now() - began,
-    };
-  } finally {
-    staged.discard();
-  }
+    return { ...fetched, revision: Number(facts['revision'] ?? 0), keyCount: Number(facts['keys'] ?? 0) };
+  });
+  return { ...saved, endpoint, output, tookMs: performance.now() - began };
 }
 
 /** Summary of a received backup, which ends with its SHA-256. */

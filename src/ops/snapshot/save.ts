@@ -3,7 +3,7 @@
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
 import { Pacer } from '../../bytes/pacer.ts';
-import { stageFile } from '../../bytes/staging.ts';
+import type { StagedFile } from '../../bytes/staging.ts';
 import { type Base } from '../../check/base.ts';
 import { type MemberReplay, replayMember } from '../../check/member-replay.ts';
 import { UsageError } from '../../errors.ts';
@@ -14,7 +14,7 @@ import { boltSource, type Edits, rewrite } from '../../store/rewrite.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import { advised } from '../../check/advice.ts';
 import type { Context } from '../context.ts';
-import { assertAbsent, assertOutside } from '../output-path.ts';
+import { OutputFile } from '../output-file.ts';
 import { assertBackupUndamaged } from '../sound.ts';
 import { runningMember } from '../stopped.ts';
 
@@ -23,7 +23,7 @@ export interface SaveOptions {
   dataDir: string;
   /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;
-  /** Path of the backup to create. It must not exist. */
+  /** Path of the backup to create. It must not exist. `-` is stdout, and `.gz` is gzip. */
   output: string;
   /** The etcd version whose rules are used to apply the WAL. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
@@ -41,8 +41,6 @@ export interface SaveReport extends MemberReplay {
   tookMs: number;
 }
 
-const BACKUP_MODE = 0o600;
-
 /** Saves a backup. Returns after it is verified and committed. The directory is not changed. */
 export async function saveSnapshot(options: SaveOptions, context: Context): Promise<SaveReport> {
   using input = await openInput(options.dataDir, options, context);
@@ -59,15 +57,15 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       hint: 'pass the data directory, or copy the file as it is',
     });
   }
-  assertAbsent(output);
-  assertOutside(output, dataDir, files.walDir);
+  const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('saving') });
   let base: Base | undefined;
   try {
     base = await input.openBase({ isClusterIdIgnored: options.isClusterIdIgnored, pacer });
     const { rows, replay } = await replayMember(base, { targetVersion: options.targetVersion, pacer });
-    const written = await write({ base, edits: rows.edits(), output, pacer }, context);
+    const job = { base, edits: rows.edits(), pacer };
+    const written = await file.write((staged) => write(job, staged, context));
     return { ...replay, ...written, path: dataDir, output, tookMs: performance.now() - began };
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
@@ -79,27 +77,21 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
 interface WriteJob {
   base: Base;
   edits: Edits;
-  output: string;
   pacer: Pacer;
 }
 
 async function write(
-  { base, edits, output, pacer }: WriteJob,
+  { base, edits, pacer }: WriteJob,
+  staged: StagedFile,
   context: Context,
 ): Promise<Pick<SaveReport, 'sizeBytes' | 'hash' | 'sha256'>> {
-  const staged = stageFile(context.disk, output, { mode: BACKUP_MODE });
-  try {
-    // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
-    const bolt = new BoltFile(base.database.source);
-    const target = boltTarget(staged.file, { hasTrailer: true });
-    const { sizeBytes, hash, sha256 } = await rewrite(boltSource(bolt), edits, target, pacer);
-    staged.seal();
-    // Verifying the replayed history also detects damage in the WAL.
-    await assertBackupUndamaged(staged.temporary, context);
-    base.assertUnchanged();
-    staged.commitNew();
-    return { sizeBytes: sizeBytes + sha256!.length, hash, sha256: sha256! };
-  } finally {
-    staged.discard();
-  }
+  // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
+  const bolt = new BoltFile(base.database.source);
+  const target = boltTarget(staged.file, { hasTrailer: true });
+  const { sizeBytes, hash, sha256 } = await rewrite(boltSource(bolt), edits, target, pacer);
+  staged.seal();
+  // Verifying the replayed history also detects damage in the WAL.
+  await assertBackupUndamaged(staged.temporary, context);
+  base.assertUnchanged();
+  return { sizeBytes: sizeBytes + sha256!.length, hash, sha256: sha256! };
 }

@@ -1,12 +1,12 @@
 /** The `bundle create` command. */
-import { isatty } from 'node:tty';
-import { ToolError, UsageError } from '../../../errors.ts';
+import { UsageError } from '../../../errors.ts';
 import type { Container } from '../../../ops/bundle/create.ts';
 import type { Destination } from '../../../ops/bundle/delivery.ts';
+import { formOf } from '../../../ops/output-name.ts';
 import { askedServer } from '../../asked-server.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText } from '../../flags.ts';
-import { writeError, writeReport, writeSoon } from '../../output.ts';
+import { writeData, writeError, writeReport } from '../../output.ts';
 import { bundleEntry, bundleText } from '../../print/bundle.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
@@ -16,6 +16,7 @@ const FLAGS = {
   output: {
     kind: 'text',
     short: 'o',
+    writes: 'archive',
     text: 'Write the bundle to this new file, or to stdout with -',
   },
   'to-command': {
@@ -58,13 +59,11 @@ export const create = defineCommand({
   run,
 });
 
-const STDOUT = 1;
-
 async function run(call: CreateCall): Promise<void> {
   const { flags, environment, operands } = call;
   const { to, container } = targetOf(call);
-  // Unless the bundle is written to a file, stdout may be in use, so the report goes to stderr.
-  const write = 'file' in to ? writeReport : writeError;
+  // The command inherits stdout, so the report goes to stderr.
+  const write = 'command' in to ? writeError : writeReport;
   const print = choosePrinter(call, write);
   // If a path is given without --endpoints, no server is contacted, even if ETCDCTL_ENDPOINTS is set.
   const server =
@@ -114,21 +113,9 @@ function targetOf({ flags }: CreateCall): { to: Destination; container: Containe
     );
   }
   if (command !== undefined) return { to: { command }, container: 'tar.gz' };
-  if (output === '-') return { to: { write: toStdout() }, container: 'tar.gz' };
+  if (formOf(output!) === 'stdout') return { to: { write: writeData }, container: 'tar.gz' };
   const container = CONTAINERS.find(([ending]) => output!.endsWith(ending))?.[1];
   if (container !== undefined) return { to: { file: output! }, container };
   const endings = CONTAINERS.map(([ending]) => ending).join(', ');
   throw new UsageError('usage', `${output} has an unknown extension: use one of ${endings}`);
-}
-
-function toStdout(): (bytes: Uint8Array) => void {
-  if (isatty(STDOUT)) {
-    throw new UsageError('usage', 'cannot write a bundle to a terminal', {
-      hint: `send stdout to a file or a program, or give a name with ${flagText('output')}`,
-    });
-  }
-  return (bytes) => {
-    if (writeSoon(bytes)) return;
-    throw new ToolError('io.failed', 'stdout was closed before the bundle was complete');
-  };
 }

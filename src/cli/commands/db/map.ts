@@ -10,7 +10,12 @@ import { formatOf } from '../../print/printer.ts';
 import { terminalOf } from '../../terminal.ts';
 
 const FLAGS = {
-  output: { kind: 'text', short: 'o', text: 'Write an SVG to this path, which must not exist' },
+  output: {
+    kind: 'text',
+    short: 'o',
+    writes: 'stream',
+    text: 'Write an SVG to this new file; - is stdout, and .gz is gzip',
+  },
 } as const satisfies Flags;
 
 export const map = defineCommand({

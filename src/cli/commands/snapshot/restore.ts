@@ -13,8 +13,8 @@ import { parseTargetVersion } from '../../target-version.ts';
 import { readUntil } from '../../until.ts';
 
 const FLAGS = {
-  'data-dir': SHARED_FLAGS['data-dir'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'data-dir': { ...SHARED_FLAGS['data-dir'], writes: 'plain' },
+  'wal-dir': { ...SHARED_FLAGS['wal-dir'], writes: 'plain' },
   'source-wal-dir': { kind: 'text', text: "Read the input's WAL from this directory" },
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
   until: SHARED_FLAGS.until,
@@ -30,7 +30,11 @@ const FLAGS = {
     kind: 'text',
     text: "Set this member's peer URLs (default: from --initial-cluster, except with --compat)",
   },
-  'all-members': { kind: 'text', text: 'Restore every member to <name>.etcd in this directory' },
+  'all-members': {
+    kind: 'text',
+    writes: 'plain',
+    text: 'Restore every member to <name>.etcd in this directory',
+  },
   learner: { kind: 'list', text: 'Make this member a learner; may be repeated' },
   'target-version': SHARED_FLAGS['target-version'],
   'dry-run': SHARED_FLAGS['dry-run'],

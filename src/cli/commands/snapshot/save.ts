@@ -14,7 +14,11 @@ const FLAGS = {
   ...CONNECTION_FLAGS,
   'data-dir': SHARED_FLAGS['data-dir'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
-  output: SHARED_FLAGS.output,
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+  },
   'target-version': SHARED_FLAGS['target-version'],
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
 } as const satisfies Flags;
@@ -25,12 +29,13 @@ export const save = defineCommand({
   name: 'snapshot save',
   summary: 'Save a backup from a running server or a stopped member',
   detail:
-    'Name the backup with --output or, as with etcdctl, as the argument. The backup appears only after it has been verified. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, uncommitted entries are skipped and reported. The data directory is not changed.',
+    'Name the backup with --output or, as with etcdctl, as the argument. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, uncommitted entries are skipped and reported. The data directory is not changed.',
   operands: { usage: '[output]', min: 0, max: 1, flag: 'output', upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
   examples: [
     ['snapshot save --endpoints http://127.0.0.1:2379 -o backup.db', 'save a running server'],
+    ['snapshot save --endpoints http://127.0.0.1:2379 -o backup.db.gz', 'compress the backup'],
     [
       'snapshot save --data-dir /var/lib/etcd -o backup.db',
       'save a member that was killed or lost its quorum',

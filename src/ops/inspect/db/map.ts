@@ -1,7 +1,7 @@
 /** `db map`: shows how the pages of a file are used, as a grid in which each cell covers one or more pages. */
 import type { FindingSink } from '../../../errors.ts';
 import type { Context } from '../../context.ts';
-import { assertAbsent, writeNewText } from '../../output-path.ts';
+import { OutputFile } from '../../output-file.ts';
 import { drawMap } from './map-drawing.ts';
 import { readDatabase } from './reading.ts';
 import { PAGE_KINDS, type PageKind, type SurveyedRun, type PageSurvey, surveyPages } from './survey.ts';
@@ -27,11 +27,11 @@ export async function mapPages(
   { report, output }: MapOptions,
   context: Context,
 ): Promise<PageMap> {
-  if (output !== undefined) assertAbsent(output);
+  const file = output === undefined ? undefined : new OutputFile(output, { mode: 0o644 }, context);
   const map = await readDatabase(path, { report, label: 'mapping' }, context, async (reading) =>
     mapOf(await surveyPages(reading)),
   );
-  if (output !== undefined) writeNewText(context.disk, { path: output, text: drawMap(map), mode: 0o644 });
+  await file?.writeText(drawMap(map));
   return map;
 }
 

@@ -1,0 +1,60 @@
+/** The meaning of an output's name. Every command follows the name or refuses it. */
+import { statSync } from 'node:fs';
+import { UsageError } from '../errors.ts';
+
+/**
+ * The names that an output accepts. `plain`: the path of a file or directory. `stream`: also standard output and
+ * gzip. `archive`: also other archives, whose suffix the command checks.
+ */
+export type OutputKind = 'plain' | 'stream' | 'archive';
+
+/** The form that a name asks for. `packed` is any archive, compression or encryption other than plain gzip. */
+export type OutputForm = 'plain' | 'stdout' | 'gzip' | 'packed';
+
+const STDOUT_NAMES = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
+const PACKED_SUFFIX = /\.(?:tar\.gz|tar|t[gx]z|tbz2?|zip|7z|xz|zstd?|bz2|lz4|age|gpg)$/i;
+/** Links to the open files of a process. A rename would replace the link. */
+const DESCRIPTOR = /^\/dev\/(?:std(?:in|err)$|fd\/)|^\/proc\/[^/]+\/fd\//;
+
+const ACCEPTED: Readonly<Record<OutputKind, readonly OutputForm[]>> = {
+  plain: ['plain'],
+  stream: ['plain', 'stdout', 'gzip'],
+  archive: ['plain', 'stdout', 'gzip', 'packed'],
+};
+
+export function formOf(name: string): OutputForm {
+  if (STDOUT_NAMES.includes(name)) return 'stdout';
+  if (PACKED_SUFFIX.test(name)) return 'packed';
+  return /\.gz$/i.test(name) ? 'gzip' : 'plain';
+}
+
+/** Throws `usage.arguments` unless an output of this kind can be what its name means. `label` names the output. */
+export function assertOutputName(name: string, kind: OutputKind, label: string): void {
+  const refuse = (what: string, hint: string): never => {
+    throw new UsageError('usage.arguments', `${label} cannot write ${what}`, { hint });
+  };
+  const form = formOf(name);
+  if (form === 'stdout') {
+    if (!ACCEPTED[kind].includes(form)) refuse('to standard output', 'give a path');
+  } else if (!ACCEPTED[kind].includes(form)) {
+    const suffix = PACKED_SUFFIX.exec(name)?.[0] ?? name.slice(-'.gz'.length);
+    const hint =
+      kind === 'plain'
+        ? `choose a name without ${suffix}, and pack the result afterwards`
+        : `end the name in .gz instead of ${suffix}, or pipe the output of - to another program`;
+    refuse(`the format ${suffix} that the name ${name} asks for`, hint);
+  } else if (DESCRIPTOR.test(name) || isSpecialFile(name)) {
+    const hint = kind === 'plain' ? 'give another path' : 'use - for standard output, and redirect that';
+    refuse(`to ${name}, which is a device, pipe or socket`, hint);
+  }
+}
+
+/** Returns false on error; creating the output reports that error later. */
+function isSpecialFile(path: string): boolean {
+  try {
+    const entry = statSync(path);
+    return !entry.isFile() && !entry.isDirectory();
+  } catch {
+    return false;
+  }
+}
