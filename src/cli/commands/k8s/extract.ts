@@ -1,7 +1,7 @@
 /** The `k8s extract` command. */
 import { plural } from '../../../bytes/humanize.ts';
-import { UnsupportedError } from '../../../errors.ts';
-import type { ExtractReport } from '../../../ops/inspect/k8s/extract.ts';
+import { pathArgument } from '../../../bytes/shell.ts';
+import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
@@ -17,6 +17,7 @@ const FLAGS = {
   output: {
     kind: 'text',
     short: 'o',
+    writes: 'plain',
     text: 'Write the manifests to this directory, which must be absent or empty',
   },
   namespace: SHARED_FLAGS.namespace,
@@ -37,7 +38,7 @@ export const extract = defineCommand({
   name: 'k8s extract',
   summary: 'Write Kubernetes objects as manifests, one file each',
   detail:
-    'The directory must be absent or empty, and appears only when it is complete. File names sort in the order that kubectl apply -f needs. With --apply-ready, manifests keep only the fields needed to create the object, and objects that the cluster generates are skipped and reported.',
+    'The directory must be absent or empty, and appears only when all its files are written. File names sort in the order that kubectl apply -f needs. With --apply-ready, manifests keep only the fields needed to create the object, and objects that the cluster generates are skipped and reported. Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   operands: { usage: '<file|dir> [kind]', min: 1, max: 2, upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
@@ -60,42 +61,53 @@ async function run(call: ExtractCall): Promise<Ending> {
   };
   const { extractObjects } = await import('../../../ops/inspect/k8s/extract.ts');
   const report = await extractObjects(path, options, await call.context());
-  const isEmpty = report.fileCount === 0 && report.leftOut.length === 0;
+  const { fileCount, leftOut, unreadable } = report;
+  const isEmpty = fileCount === 0 && leftOut.length === 0 && unreadable.length === 0;
   if (isEmpty) writeError(describeNothing(report));
   writeError(describeUnknownFields(report.unknownFields));
-  if (call.flags['write-out'] !== 'simple') print(describeExtract(report));
-  else if (!isEmpty) writeReport(extractText(report, options.isApplyReady));
-  const ending = damage.finish(path);
-  if (ending === 'good' && report.fileCount === 0 && report.encryptedKeys.length > 0) {
-    throw new UnsupportedError('kube.encrypted', 'no manifest was written: the objects are encrypted', {
-      hint: 'pass --encryption-config with a file that has their keys',
-    });
-  }
-  return ending;
+  const isIncomplete = damage.finish(path) !== 'good' || unreadable.length > 0;
+  if (call.flags['write-out'] !== 'simple') print(describeExtract(report, isIncomplete));
+  else if (!isEmpty) writeReport(extractText(report, { isIncomplete, isApplyReady: options.isApplyReady }));
+  for (const cause of new Set(unreadable.map((object) => object.cause)))
+    writeError(`  hint: ${HINTS[cause]}\n`);
+  if (isIncomplete) return 'damage';
+  return fileCount === 0 ? 'failed' : 'good';
 }
 
+const HINTS: Readonly<Record<Unreadable['cause'], string>> = {
+  encrypted: 'extract to a new directory with --encryption-config and a file that has these keys',
+  kms: '--encryption-config cannot read KMS objects; connect an API server to serve --snapshot',
+  undecodable: '--rev selects an earlier version, and etcdkit k8s dump shows what is stored',
+  'unknown-fields': 'use a newer etcdkit, or add the missing fields to the manifests',
+};
+
 function extractText(
-  { directory, revision, fileCount, leftOut, encryptedKeys, keptVolumes }: ExtractReport,
-  isApplyReady: boolean,
+  { directory, revision, fileCount, leftOut, unreadable, keptVolumes }: ExtractReport,
+  { isIncomplete, isApplyReady }: { isIncomplete: boolean; isApplyReady: boolean },
 ): string {
   const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${directory}`;
-  const lines = [`${written}, as of revision ${revision}`];
+  const lines = [`${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, as of revision ${revision}`];
+  for (const { key, reason } of unreadable) lines.push(`  unreadable ${key}: ${reason}`);
   for (const { reason, count, first } of leftOut) {
     lines.push(`  left out   ${first}${count > 1 ? ` and ${count - 1} more` : ''}: ${reason}`);
   }
-  for (const key of encryptedKeys) lines.push(`  encrypted  ${key}`);
   for (const volume of keptVolumes) {
     lines.push(`  volume     before a claim can have ${volume} back: kubectl patch pv ${volume} ${RELEASE}`);
   }
-  if (isApplyReady && fileCount > 0) lines.push(`  then       kubectl apply -f ${directory}`);
+  if (isApplyReady && fileCount > 0) {
+    const apply = `kubectl apply -f ${pathArgument(directory)}`;
+    if (isIncomplete) lines.push('To apply only this incomplete result:', `  ${apply}`);
+    else lines.push(`  then       ${apply}`);
+  }
   return `${lines.join('\n')}\n`;
 }
 
 /** Arguments of `kubectl patch` that release a retained volume by removing the uid of its deleted claim. */
 const RELEASE = `--type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`;
 
-function describeExtract(report: ExtractReport): Report {
-  const { directory, revision, fileCount, leftOut, keptVolumes } = report;
+function describeExtract(report: ExtractReport, isIncomplete: boolean): Report {
+  const { directory, revision, fileCount, leftOut, unreadable, keptVolumes } = report;
+  const encrypted = unreadable.filter(({ cause }) => cause === 'encrypted' || cause === 'kms');
   const leftOutCount = leftOut.reduce((sum, { count }) => sum + count, 0);
   return {
     entries: [
@@ -105,7 +117,10 @@ function describeExtract(report: ExtractReport): Report {
         { json: 'files', field: 'Files', column: 'files', value: fileCount },
         { json: 'leftOut', value: leftOut.map((part) => ({ ...part })) },
         { field: 'Left out', column: 'left out', value: leftOutCount },
-        { json: 'encryptedKeys', field: 'Encrypted keys', value: report.encryptedKeys },
+        { json: 'complete', field: 'Complete', value: !isIncomplete && fileCount > 0 },
+        { json: 'unreadable', value: unreadable.map((object) => ({ ...object })) },
+        { field: 'Unreadable', column: 'unreadable', value: unreadable.length },
+        { json: 'encryptedKeys', field: 'Encrypted keys', value: encrypted.map(({ key }) => key) },
         { json: 'unknownFields', field: 'Unknown fields', value: report.unknownFields },
         { json: 'keptVolumes', field: 'Kept volumes', value: keptVolumes },
       ],

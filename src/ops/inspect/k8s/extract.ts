@@ -4,6 +4,7 @@ import { servedDefinition } from '../../../format/kube/definition.ts';
 import { toYaml } from '../../../format/kube/yaml.ts';
 import { membersOf } from '../../../format/kube/members.ts';
 import type { RegistryKey } from '../../../format/kube/registry.ts';
+import type { KubeValue } from '../../../format/kube/value.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
 import type { Context } from '../../context.ts';
 import { assertAbsentOrEmpty } from '../../output-path.ts';
@@ -29,9 +30,10 @@ export interface ExtractReport {
   directory: string;
   revision: number;
   fileCount: number;
+  /** Objects that were skipped on purpose, because they should not be applied. */
   leftOut: readonly LeftOut[];
-  /** Keys of the objects that were skipped because they are encrypted. */
-  encryptedKeys: readonly string[];
+  /** Objects that were needed but could not be read in full. If there are any, the result is incomplete. */
+  unreadable: readonly Unreadable[];
   /** Fields omitted from the manifests because this build does not know them. */
   unknownFields: readonly string[];
   /** Retained volumes that the extracted claims refer to. */
@@ -45,6 +47,13 @@ export interface LeftOut {
   count: number;
   /** Key of the first object skipped for this reason. */
   first: string;
+}
+
+export interface Unreadable {
+  key: string;
+  /** With `unknown-fields`, the manifest was written without those fields. Otherwise there is no manifest. */
+  cause: 'encrypted' | 'kms' | 'undecodable' | 'unknown-fields';
+  reason: string;
 }
 
 /** Extracts the selected objects. Does not create the directory if there is nothing to write. */
@@ -73,56 +82,84 @@ async function writeManifests(
   staged: StagedDirectory,
   { directory, isApplyReady }: ExtractOptions,
 ): Promise<ExtractReport> {
-  const writer = new ManifestWriter(objects, staged, isApplyReady ? await keptVolumes(objects) : undefined);
+  const writer = new ManifestWriter(objects, staged, isApplyReady ? await readVolumes(objects) : undefined);
   for await (const object of objects.chosen()) writer.add(object);
-  const { fileCount, leftOut, encryptedKeys, claimed, unknownFields } = writer;
+  const { fileCount, leftOut, unreadable, claimed, unknownFields } = writer;
   return {
     directory,
     revision: objects.state.revision,
     fileCount,
     leftOut: [...leftOut.values()],
-    encryptedKeys,
+    unreadable: [...unreadable.values()],
     unknownFields: [...unknownFields],
     keptVolumes: claimed,
     deletions: fileCount === 0 ? await objects.deletions() : undefined,
   };
 }
 
-/** Returns the names of volumes with the reclaim policy `Retain`. */
-async function keptVolumes(objects: KubeObjects): Promise<Set<string>> {
-  const names = new Set<string>();
-  for await (const object of objects.ofKind('PersistentVolume')) {
-    const { spec } = objects.valueOf(object).object ?? {};
-    if (membersOf(spec)['persistentVolumeReclaimPolicy'] === 'Retain') names.add(object.place.name);
+interface Volumes {
+  /** Names of the volumes with the reclaim policy `Retain`. */
+  kept: Set<string>;
+  /** Volumes whose policy is unknown, by name. */
+  unreadable: Map<string, Unreadable>;
+}
+
+async function readVolumes(objects: KubeObjects): Promise<Volumes> {
+  const volumes: Volumes = { kept: new Set(), unreadable: new Map() };
+  for await (const stored of objects.ofKind('PersistentVolume')) {
+    const { name } = stored.place;
+    const value = objects.valueOf(stored);
+    if (!value.object) volumes.unreadable.set(name, whyUnreadable(stored, value));
+    else if (membersOf(value.object['spec'])['persistentVolumeReclaimPolicy'] === 'Retain')
+      volumes.kept.add(name);
   }
-  return names;
+  return volumes;
+}
+
+function whyUnreadable({ key }: StoredObject, value: KubeValue): Unreadable {
+  const { encoding, provider, keyName, apiVersion, kind, problem } = value;
+  if (encoding === 'encrypted') {
+    const reason = provider === undefined ? 'encrypted' : `encrypted by ${provider}, key ${keyName}`;
+    return { key, cause: provider === 'kms' ? 'kms' : 'encrypted', reason };
+  }
+  const isUnknownType = kind !== undefined && problem === undefined;
+  const reason = isUnknownType ? `unknown type ${apiVersion} ${kind}` : 'it does not decode';
+  return { key, cause: 'undecodable', reason };
 }
 
 class ManifestWriter {
   fileCount = 0;
   readonly leftOut = new Map<string, LeftOut>();
-  readonly encryptedKeys: string[] = [];
+  readonly unreadable = new Map<string, Unreadable>();
   readonly claimed: string[] = [];
   readonly unknownFields = new Set<string>();
   readonly #objects: KubeObjects;
   readonly #staged: StagedDirectory;
-  /** Names of retained volumes. Set only if the manifests are prepared for `kubectl apply`. */
-  readonly #kept: ReadonlySet<string> | undefined;
+  /** Set only if the manifests are prepared for `kubectl apply`. */
+  readonly #volumes: Volumes | undefined;
 
-  constructor(objects: KubeObjects, staged: StagedDirectory, kept: ReadonlySet<string> | undefined) {
+  constructor(objects: KubeObjects, staged: StagedDirectory, volumes: Volumes | undefined) {
     this.#objects = objects;
     this.#staged = staged;
-    this.#kept = kept;
+    this.#volumes = volumes;
   }
 
   add(stored: StoredObject): void {
-    const { encoding, object, provider, keyName, unknownFields = [] } = this.#objects.valueOf(stored);
+    const { key, place } = stored;
+    const value = this.#objects.valueOf(stored);
+    const { object, unknownFields = [] } = value;
+    // For some objects, such as Events, the key alone shows that they are not needed.
+    const reason = this.#volumes && reasonToLeaveOut(object ?? { metadata: { name: place.name } }, place);
+    if (reason !== undefined) return this.#leaveOut(stored, reason);
+    if (!object) return void this.unreadable.set(key, whyUnreadable(stored, value));
+    this.#write(stored, object);
     for (const field of unknownFields) this.unknownFields.add(field);
-    if (encoding === 'encrypted') {
-      this.encryptedKeys.push(stored.key);
-      this.#leaveOut(stored, `encrypted by ${provider}, key ${keyName}`);
-    } else if (!object) this.#leaveOut(stored, 'it does not decode');
-    else this.#write(stored, object);
+    if (unknownFields.length > 0)
+      this.unreadable.set(key, {
+        key,
+        cause: 'unknown-fields',
+        reason: 'written without its unknown fields',
+      });
   }
 
   #leaveOut({ key }: StoredObject, reason: string): void {
@@ -130,20 +167,22 @@ class ManifestWriter {
     this.leftOut.set(reason, { reason, count: count + 1, first });
   }
 
-  #write({ key, place, entry }: StoredObject, object: JsonObject): void {
+  #write({ place, entry }: StoredObject, object: JsonObject): void {
     let manifest = servedObject(object, entry);
-    if (this.#kept) {
-      const reason = reasonToLeaveOut(object, place);
-      if (reason !== undefined) return this.#leaveOut({ key, place, entry }, reason);
-      manifest = applyReady(servedDefinition(object), place, this.#kept);
-      this.#noteClaim(place, manifest);
+    if (this.#volumes) {
+      manifest = applyReady(servedDefinition(object), place, this.#volumes.kept);
+      this.#noteClaim(place, object, this.#volumes);
     }
     this.#staged.add(manifestName(place), Buffer.from(toYaml(manifest)));
     this.fileCount++;
   }
 
-  #noteClaim({ kind }: RegistryKey, { spec }: JsonObject): void {
-    const volume = kind === 'PersistentVolumeClaim' ? membersOf(spec)['volumeName'] : undefined;
-    if (typeof volume === 'string') this.claimed.push(volume);
+  #noteClaim({ kind }: RegistryKey, { spec }: JsonObject, volumes: Volumes): void {
+    const name = kind === 'PersistentVolumeClaim' ? membersOf(spec)['volumeName'] : undefined;
+    if (typeof name !== 'string') return;
+    if (volumes.kept.has(name)) this.claimed.push(name);
+    // The claim has lost the name of a volume that may still hold its data.
+    const volume = volumes.unreadable.get(name);
+    if (volume) this.unreadable.set(volume.key, volume);
   }
 }

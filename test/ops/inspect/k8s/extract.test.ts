@@ -88,25 +88,56 @@ test('keeps volumeName in the claim of a retained volume', async () => {
   assert.deepEqual(keptVolumes, ['kept']);
 });
 
-test('lists skipped objects and reports malformed ones', async () => {
+test('lists every object that cannot be read, and reports malformed ones', async () => {
   const path = databaseOf({
     'secrets/a/b': 'k8s:enc:secretbox:v1:key-1:xyz',
+    'secrets/a/kms': 'k8s:enc:kms:v1:vault:xyz',
+    'configmaps/a/text': '{"cut',
+    'gadgets/a/new': 'k8s\0\n\x0c\n\x02v9\x12\x06Gadget',
+    'events/a/unneeded': 'k8s:enc:secretbox:v1:key-1:xyz',
     'configmaps/a/b': 'k8s\0\n\x09abc',
     'configmaps/a/c': { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'c', namespace: 'a' } },
   });
-  const { files, leftOut, findings } = await extract(path, {});
+  const { files, leftOut, unreadable, findings } = await extract(path, {});
   assert.deepEqual(Object.keys(files), ['04_configmaps_a_c.yaml']);
   assert.deepEqual(
-    leftOut.map(({ reason, first }) => [first, reason]),
+    unreadable.map(({ key, cause, reason }) => [key, cause, reason]),
     [
-      ['/registry/configmaps/a/b', 'it does not decode'],
-      ['/registry/secrets/a/b', 'encrypted by secretbox, key key-1'],
+      ['/registry/configmaps/a/b', 'undecodable', 'it does not decode'],
+      ['/registry/configmaps/a/text', 'undecodable', 'it does not decode'],
+      ['/registry/gadgets/a/new', 'undecodable', 'unknown type v9 Gadget'],
+      ['/registry/secrets/a/b', 'encrypted', 'encrypted by secretbox, key key-1'],
+      ['/registry/secrets/a/kms', 'kms', 'encrypted by kms, key vault'],
     ],
+  );
+  assert.deepEqual(
+    leftOut.map(({ first }) => first),
+    ['/registry/events/a/unneeded'],
   );
   assert.deepEqual(
     findings.map(({ code, where }) => [code, where.field]),
     [['proto.malformed', '/registry/configmaps/a/b']],
   );
+});
+
+test('lists an unreadable volume only if an extracted claim refers to it', async () => {
+  const path = databaseOf({
+    'persistentvolumes/claimed': 'k8s:enc:aescbc:v1:key1:xyz',
+    'persistentvolumes/other': 'k8s:enc:aescbc:v1:key1:xyz',
+    'persistentvolumeclaims/a/b': { metadata: { name: 'b' }, spec: { volumeName: 'claimed' } },
+  });
+  const { unreadable } = await extract(path, { namespace: 'a' });
+  assert.deepEqual(
+    unreadable.map(({ key }) => key),
+    ['/registry/persistentvolumes/claimed'],
+  );
+});
+
+test('lists an object whose manifest lacks unknown fields', async () => {
+  // A ConfigMap named b, with the unknown field 15.
+  const value = 'k8s\0\n\x0f\n\x02v1\x12\x09ConfigMap\x12\x07\n\x03\n\x01b\x78\x01';
+  const { fileCount, unreadable } = await extract(databaseOf({ 'configmaps/a/b': value }), {});
+  assert.deepEqual([fileCount, unreadable.map(({ cause }) => cause)], [1, ['unknown-fields']]);
 });
 
 test('does not create the directory if nothing matches', async () => {
