@@ -192,7 +192,8 @@ export const CODES = {
   'recover.loss': 'data would be lost',
   'recover.until': 'the point to stop at cannot be found in the inputs',
   'edit.rejected': 'an edit is not possible in this state',
-  'kv.record': 'the record file belongs to another restore, or is malformed',
+  'kv.record': 'the file is not a record of kv restore',
+  'kv.preview': 'the cluster does not have the revision of the reviewed preview',
 
   'restore.target-exists': 'the target exists and is not empty',
   'restore.membership': 'the cluster configuration contradicts itself',

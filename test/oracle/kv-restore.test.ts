@@ -135,6 +135,16 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
     record,
   ];
 
+  /** Returns the guard of a preview that is reviewed now. */
+  async function reviewed(): Promise<{ guard: 'unchanged'; previewRevision: number }> {
+    return { guard: 'unchanged', previewRevision: (await getAll(server)).header.revision };
+  }
+
+  const flagsOf = ({ previewRevision }: { previewRevision: number }): string[] => [
+    '--if=unchanged',
+    `--preview-rev=${previewRevision}`,
+  ];
+
   test('ends with exactly the wanted keys after a kill and a resume', async (t) => {
     const record = await reset(t);
     await unchanged(backup, async () => {
@@ -147,41 +157,38 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
         ETCDCTL_ENDPOINTS: `127.0.0.1:1,${server.endpoint},127.0.0.1:2`,
       });
       assert.equal(resumed.exitCode, 0, resumed.stderr);
-      assert.match(resumed.stdout, new RegExp(`written by an earlier run\nrestored ${200 - count} keys`));
+      assert.match(resumed.stdout, new RegExp(`equal in the cluster\nwrote ${200 - count} keys`));
     });
     assert.deepEqual(await pairsOf(server), MANY);
     const { kvs } = await getAll(server);
     assert.ok(kvs.every(({ version }) => version === 1));
-    const lines = readFileSync(record, 'utf8').trimEnd().split('\n').slice(1, -1);
+    const lines = readFileSync(record, 'utf8').trimEnd().split('\n');
+    const { key, modRevision: revision } = kvs.at(-1)!;
     assert.deepEqual(
-      lines.map((line) => JSON.parse(line) as unknown),
-      kvs.map(({ key, modRevision }) => ({
-        key: key.toString(),
-        keyBase64: key.toString('base64'),
-        revision: modRevision,
-      })),
+      lines.slice(-2).map((line) => JSON.parse(line) as unknown),
+      [{ key: key.toString(), keyBase64: key.toString('base64'), revision }, { finished: true }],
     );
   });
 
   test('keeps the changes that were made between a kill and a resume', async (t) => {
     const record = await reset(t);
     await putAll(server, { 'many/197': 'live', 'many/198': 'live', 'many/199': 'live' });
-    await runUntilKilled(server, [...manyArguments(record), '--if', 'unchanged']);
+    const guard = await reviewed();
+    await runUntilKilled(server, [...manyArguments(record), ...flagsOf(guard)]);
     await putAll(server, { 'many/000': 'writer', 'many/198': 'writer' });
     await ask(server, ['del', 'many/199']);
-    await assert.rejects(restore('few/', record), { code: 'kv.record', message: /unfinished restore/ });
-    const { preview } = await restore('many/', record, { guard: 'unchanged' });
-    assert.equal(preview.counts.keep, 2);
+    assert.equal((await restore('many/', record, guard)).missed.length, 3);
     const { 'many/199': _, ...rest } = MANY;
     assert.deepEqual(await pairsOf(server), { ...rest, 'many/000': 'writer', 'many/198': 'writer' });
   });
 
   test('refuses to resume --if unchanged after a compaction of the first preview', async (t) => {
     const record = await reset(t);
-    await runUntilKilled(server, [...manyArguments(record), '--if', 'unchanged']);
+    const guard = await reviewed();
+    await runUntilKilled(server, [...manyArguments(record), ...flagsOf(guard)]);
     await compactPhysically(server, (await getAll(server)).header.revision);
-    await assert.rejects(restore('many/', record, { guard: 'unchanged' }), {
-      code: 'kv.record',
+    await assert.rejects(restore('many/', record, guard), {
+      code: 'kv.preview',
       message: /compacted/,
     });
   });
@@ -208,13 +215,16 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
         askNow(server, 'put', 'few/updated', 'writer');
         askNow(server, 'del', 'few/deleted');
       };
-      const report = await restore('few/', record, { guard, onPreview });
+      const report = await restore('few/', record, {
+        guard,
+        onPreview,
+        ...(guard === 'unchanged' && (await reviewed())),
+      });
       assert.deepEqual(await pairsOf(server), expected);
       assert.deepEqual(
-        report.conflicts.map((key) => Buffer.from(key).toString()),
+        report.missed.map(({ key }) => Buffer.from(key).toString()),
         conflicts,
       );
-      assert.equal(report.conflictCount, conflicts.length);
     });
   }
 
@@ -270,10 +280,8 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
     const over = { server: { endpoint: small.endpoint } };
     await restore('few/', join(here, 'record'), over);
     await restore('many/', join(here, 'record'), over);
-    await assert.rejects(
-      restore('large/', join(here, 'record'), over),
-      /cannot write "large\/c" \(90 kB\): .*too large/,
-    );
+    const { missed } = await restore('large/', join(here, 'record'), over);
+    assert.deepEqual(missed, [{ key: Buffer.from('large/c'), reason: 'too-large' }]);
     const { 'large/c': _, ...fitting } = LARGE;
     assert.deepEqual(await pairsOf(small), { ...FEW, ...MANY, ...fitting });
     const { stdout } = runProgram(['snapshot', 'verify', backup, '--endpoints', small.endpoint]);

@@ -2,29 +2,38 @@
 import { plural } from '../../bytes/humanize.ts';
 import { showBytes } from '../../bytes/order.ts';
 import { pathArgument } from '../../bytes/shell.ts';
-import type {
-  KeyAction,
-  KeysPreview,
-  RestoreKeysOptions,
-  RestoreKeysReport,
-} from '../../ops/cluster/restore-keys.ts';
+import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../ops/cluster/restore-keys.ts';
+import type { KeyAction, KeysPreview } from '../../ops/cluster/restore-plan.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from './maintenance.ts';
 import type { ReportEntry } from './report.ts';
 
 type Options = Pick<RestoreKeysOptions, 'server' | 'guard' | 'record' | 'isDryRun'>;
 
-export function previewText(preview: KeysPreview, path: string, { server, guard }: Options): string {
+/** The real run that follows a dry run. */
+export interface NextRun {
+  command: string;
+  /** Revision that the command takes as its guard. Undefined if it has no guard. */
+  previewRevision: number | undefined;
+  /** Lines to read before running the command. */
+  notes: string[];
+}
+
+const MISS_REASONS: Readonly<Record<MissReason, readonly [label: string, text: string]>> = {
+  conflict: ['skipped', 'changed or deleted by another client since the preview'],
+  'too-large': ['too large', "above the server's --max-request-bytes"],
+  expired: ['expired', 'written, but the new lease has already ended'],
+  lost: ['lost', 'written, but the cluster has an older state'],
+};
+
+export function previewText(preview: KeysPreview, path: string, { server }: Options): string {
   const { sourceRevision, clusterRevision, counts, examples, leasedCount, kubernetesCount } = preview;
   const reasons: Record<KeyAction, string> = {
     create: 'absent in the cluster',
     overwrite: 'different in the cluster',
-    keep:
-      guard === 'absent'
-        ? `different in the cluster; pass ${flagText('if')} unchanged to overwrite`
-        : 'changed or deleted since the first preview',
+    keep: `different in the cluster; ${flagText('if')} unchanged overwrites`,
+    conflict: 'changed or deleted since the reviewed preview',
     same: 'equal in the cluster',
-    done: 'written by an earlier run',
   };
   const endpoints = [server.endpoint, ...(server.fallbacks ?? [])].join(',');
   let text = `preview of ${path} at revision ${sourceRevision} against ${endpoints} at revision ${clusterRevision}\n`;
@@ -48,29 +57,48 @@ export function previewText(preview: KeysPreview, path: string, { server, guard 
   );
 }
 
-export function restoredKeysText(
-  { writtenCount, conflictCount, conflicts, revision }: RestoreKeysReport,
-  { isDryRun, record }: Options,
-): string {
-  if (isDryRun) return `nothing was written; run it again without ${flagText('dry-run')}\n`;
-  const written =
-    writtenCount > 0
-      ? `restored ${plural(writtenCount, 'key')}, up to revision ${revision}; the record is ${record}\n`
-      : 'no key was written\n';
-  if (conflictCount === 0) return written;
-  return (
-    written +
-    line('skipped', `${plural(conflictCount, 'key')}, changed by another client since the preview`) +
-    conflicts.map((key) => line('', `  ${showBytes(key)}`)).join('') +
-    (conflictCount > conflicts.length
-      ? line('', `  and ${conflictCount - conflicts.length} more, listed in ${record}`)
-      : '')
-  );
+export function dryRunText({ command, notes }: NextRun): string {
+  return ['nothing was written', ...notes, 'To write these keys:', `  ${command}\n`].join('\n');
 }
 
-/** Returns the entry for `json`, `table` and `fields`. */
-export function restoredKeysEntry(report: RestoreKeysReport, { record, isDryRun }: Options): ReportEntry {
-  const { preview } = report;
+export function restoredKeysText(report: RestoreKeysReport, { record, guard }: Options): string {
+  const { writtenCount, revision, equalCount, changedCount, missed } = report;
+  const keyCount = Object.values(report.preview.counts).reduce((sum, count) => sum + count);
+  let text =
+    writtenCount > 0
+      ? `wrote ${plural(writtenCount, 'key')}, up to revision ${revision}; the record is ${record}\n`
+      : 'no key was written\n';
+  const keptCount = keyCount - equalCount - changedCount - missed.length;
+  const parts = [`${equalCount} equal`];
+  if (keptCount > 0) parts.push(`${keptCount} kept`);
+  if (changedCount > 0) parts.push(`${changedCount} changed by a client after the write`);
+  text += line('read back', `${plural(keyCount, 'key')}: ${parts.join(', ')}`);
+  for (const [reason, [label, why]] of Object.entries(MISS_REASONS)) {
+    const keys = missed.filter((miss) => miss.reason === reason);
+    if (keys.length > 0) text += line(label, `${plural(keys.length, 'key')}, ${why}`);
+    for (const { key } of keys) text += line('', `  ${showBytes(key)}`);
+    if (keys.length > 0 && reason === 'too-large' && guard !== 'any')
+      text += line(
+        '',
+        `a value at the limit fits without its guard: restore that key with ${flagText('if')} any`,
+      );
+  }
+  if (missed.length === 0) return text;
+  return `${text}INCOMPLETE: ${missed.length} of ${plural(keyCount, 'key')} not restored\n`;
+}
+
+function keyFields(key: Uint8Array): { key: string; keyBase64: string } {
+  return { key: Buffer.from(key).toString(), keyBase64: Buffer.from(key).toString('base64') };
+}
+
+/** Returns the entry for `json`, `table` and `fields`. `next` is set for a dry run. */
+export function restoredKeysEntry(
+  report: RestoreKeysReport,
+  { record, isDryRun }: Options,
+  next: NextRun | undefined,
+): ReportEntry {
+  const { preview, missed } = report;
+  const kept = preview.examples.filter(({ action }) => action === 'keep');
   const counts = Object.entries(preview.counts).map(([action, value]) => ({
     json: action,
     field: action,
@@ -84,8 +112,25 @@ export function restoredKeysEntry(report: RestoreKeysReport, { record, isDryRun 
     ...counts,
     { json: 'kubernetesObjects', field: 'Kubernetes objects', value: preview.kubernetesCount },
     { json: 'written', field: 'Written', column: 'written', value: report.writtenCount },
-    { json: 'conflicts', field: 'Conflicts', column: 'conflicts', value: report.conflictCount },
     { json: 'revision', field: 'Revision', value: report.revision },
+    { json: 'equal', field: 'Equal', value: report.equalCount },
+    { json: 'changedAfterWrite', field: 'Changed after write', value: report.changedCount },
+    { json: 'missed', field: 'Missed', column: 'missed', value: missed.length },
+    { json: 'complete', field: 'Complete', value: !isDryRun && missed.length === 0 },
+    { json: 'keptKeys', value: kept.map(({ key }) => keyFields(key)) },
+    { json: 'missedKeys', value: missed.map(({ key, reason }) => ({ ...keyFields(key), reason })) },
     { json: 'record', field: 'Record', value: isDryRun ? null : record },
+    { json: 'previewRevision', field: 'Preview revision', value: next?.previewRevision ?? null },
+    { json: 'command', field: 'Command', value: next?.command ?? null },
   ];
+}
+
+/** Names the kept and missed keys, and the next command, for the formats that show only counts. */
+export function keysBesideTable({ preview, missed }: RestoreKeysReport, next: NextRun | undefined): string {
+  const kept = preview.examples.filter(({ action }) => action === 'keep');
+  return [
+    ...kept.map(({ key }) => line('keep', showBytes(key))),
+    ...missed.map(({ key, reason }) => line(MISS_REASONS[reason][0], showBytes(key))),
+    next ? dryRunText(next) : '',
+  ].join('');
 }

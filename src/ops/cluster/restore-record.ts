@@ -1,7 +1,7 @@
 /**
- * The record of a `kv restore`: a file of JSON lines that says what was written at which revision. Each line is synced
- * before the next transaction starts, so a killed run can be resumed from the file. A restore that
- * follows a finished one is appended, with a header of its own.
+ * The record of a `kv restore`: a file of JSON lines that lists the acknowledged writes and the new leases. Each run
+ * that writes appends a header. The record never decides whether a key is written. A run takes only the leases from
+ * it, so that keys which shared a lease still do after an interruption.
  */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -10,67 +10,59 @@ import type { Disk } from '../../bytes/disk.ts';
 import { ioError } from '../../bytes/io-error.ts';
 import { RefusedError } from '../../errors.ts';
 
-/** The first line of a restore. A run resumes a record only if everything but `previewRevision` is equal. */
+/** The first line of a run. */
 export interface RecordHeader {
   clusterId: string;
   /** Revision of the source, and the range of keys in base64. */
   sourceRevision: number;
   range: string;
   guard: string;
-  /** Revision of the cluster at the first preview. */
+  /** Revision of the cluster at the preview. */
   previewRevision: number;
 }
 
 /** `key` is for readers, and `keyBase64` is exact. Lease ids are hex. */
 type RecordLine =
   | { key: string; keyBase64: string; revision: number }
-  | { conflict: string; keyBase64: string }
   | { lease: string; replacedBy: string }
   | { finished: true };
 
 const FILE_MODE = 0o600;
 
+const identityOf = ({ clusterId, sourceRevision, range }: RecordHeader): string =>
+  `${clusterId} ${sourceRevision} ${range}`;
+
 export class RestoreRecord {
-  readonly header: RecordHeader;
-  /** Whether the file ends with an unfinished restore, which this run continues. */
-  readonly isResumed: boolean;
-  /** Keys that were written, in base64. */
-  readonly written = new Set<string>();
   /** New lease ids by the id in the source. */
   readonly leases = new Map<bigint, bigint>();
+  readonly #header: RecordHeader;
   readonly #path: string;
   readonly #disk: Disk;
   #fd: number | undefined;
   /** Size of the complete lines in bytes. */
   #size = 0;
 
-  /** Reads the file if it exists. Throws `kv.record` if another restore in it is unfinished. Creates nothing. */
+  /** Reads the file if it exists. Throws `kv.record` if it is not a record. Creates nothing. */
   constructor(path: string, header: RecordHeader, disk: Disk) {
+    this.#header = header;
     this.#path = path;
     this.#disk = disk;
     const all = this.#read();
     if (all.length > 0 && !('clusterId' in all[0]!)) throw this.#foreign();
-    const [first, ...lines] = all.slice(all.findLastIndex((line) => 'finished' in line) + 1);
-    this.isResumed = first !== undefined;
-    this.header = (first as RecordHeader | undefined) ?? header;
-    const identityOf = (one: RecordHeader): string => JSON.stringify({ ...one, previewRevision: 0 });
-    if (identityOf(this.header) !== identityOf(header))
-      throw this.#foreign('holds an unfinished restore of other keys, or with another cluster or --if');
-    for (const line of lines as RecordLine[]) this.#remember(line);
+    let isSameRestore = false;
+    for (const line of all as Array<RecordLine | RecordHeader>) {
+      if ('clusterId' in line) isSameRestore = identityOf(line) === identityOf(header);
+      else if (isSameRestore) this.#remember(line);
+    }
   }
 
-  /** Stores the header, so that a resumed run applies the guard of this one. */
   begin(): void {
-    this.#append(this.isResumed ? [] : [this.header]);
+    this.#append([this.#header]);
   }
 
+  /** Marks a complete restore, whose leases no later run uses. Does nothing if this run has not begun to write. */
   finish(): void {
-    this.#append([{ finished: true }]);
-  }
-
-  addConflicts(keys: readonly Uint8Array[]): void {
-    const buffers = keys.map((key) => Buffer.from(key));
-    this.#append(buffers.map((key) => ({ conflict: key.toString(), keyBase64: key.toString('base64') })));
+    if (this.#fd !== undefined) this.#append([{ finished: true }]);
   }
 
   addKeys(keys: readonly Uint8Array[], revision: number): void {
@@ -92,7 +84,7 @@ export class RestoreRecord {
   #remember(line: RecordLine | RecordHeader): void {
     const idOf = (hex: string): bigint => BigInt.asIntN(64, BigInt(`0x${hex}`));
     if ('lease' in line) this.leases.set(idOf(line.lease), idOf(line.replacedBy));
-    else if ('key' in line) this.written.add(line.keyBase64);
+    else if ('finished' in line) this.leases.clear();
   }
 
   /** Returns the complete lines. A kill can leave an incomplete last line. */
@@ -117,8 +109,8 @@ export class RestoreRecord {
     }
   }
 
-  #foreign(reason = 'exists, and is not a record of kv restore'): RefusedError {
-    return new RefusedError('kv.record', `${this.#path} ${reason}`, {
+  #foreign(): RefusedError {
+    return new RefusedError('kv.record', `${this.#path} exists, and is not a record of kv restore`, {
       where: { file: this.#path },
       hint: 'name a new file with --record',
     });

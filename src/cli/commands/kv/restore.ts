@@ -1,14 +1,24 @@
 /** The `kv restore` command. */
+import { statSync } from 'node:fs';
+import { argument, pathArgument } from '../../../bytes/shell.ts';
 import { UsageError } from '../../../errors.ts';
+import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { scanOf } from '../../../store/mvcc/key-values.ts';
 import { askedCluster } from '../../asked-server.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
-import { writeReport } from '../../output.ts';
+import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { previewText, restoredKeysEntry, restoredKeysText } from '../../print/restored-keys.ts';
+import {
+  dryRunText,
+  keysBesideTable,
+  type NextRun,
+  previewText,
+  restoredKeysEntry,
+  restoredKeysText,
+} from '../../print/restored-keys.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { readUntil } from '../../until.ts';
 
@@ -20,7 +30,12 @@ const FLAGS = {
     kind: 'choice',
     words: ['absent', 'unchanged', 'any'],
     default: 'absent',
-    text: 'Write a key only if it is absent, or unchanged since the preview',
+    text: 'Write a key only if it is absent, or unchanged since --preview-rev',
+  },
+  'preview-rev': {
+    kind: 'integer',
+    min: 1,
+    text: 'Skip keys that changed after this cluster revision, which --dry-run prints',
   },
   leases: {
     kind: 'choice',
@@ -29,8 +44,9 @@ const FLAGS = {
   },
   record: {
     kind: 'text',
+    writes: 'plain',
     default: 'kv-restore.jsonl',
-    text: 'Record the writes in this file, and resume from it',
+    text: 'Append the writes and the new leases to this file',
   },
   'dry-run': SHARED_FLAGS['dry-run'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
@@ -41,7 +57,7 @@ export const restore = defineCommand({
   name: 'kv restore',
   summary: 'Write keys from a file back into a running cluster',
   detail:
-    'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. After an interruption, run the same command again to resume. Exits with 4 if another client changed a key first, which is then left alone.',
+    'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. --dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again. At the end, every selected key is read. Exits with 0 only if each is equal, was named as kept, or was changed by a client after this run wrote it. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
   operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -51,8 +67,8 @@ export const restore = defineCommand({
     ],
     ['kv restore backup.db app/ --prefix --endpoints 127.0.0.1:2379', 'bring back the deleted keys'],
     [
-      'kv restore backup.db app/mode --rev 1200 --if unchanged --endpoints 127.0.0.1:2379',
-      'set a key back to an earlier value',
+      'kv restore backup.db mode --rev 1200 --if unchanged --endpoints etcd:2379 --dry-run',
+      'review setting a key back to an earlier value',
     ],
   ],
   run,
@@ -62,7 +78,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
   const { flags, operands } = call;
   const [path, key] = [operands[0]!, operands[1]!];
   const print = choosePrinter(call);
-  const isSimple = formatOf(call) === 'simple';
+  const format = formatOf(call);
+  const isSimple = format === 'simple';
   const server = askedCluster(flags, call.environment);
   if (!server) throw new UsageError('usage.arguments', `kv restore needs ${flagText('endpoints')}`);
   const options = {
@@ -72,6 +89,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
     walDir: flags['wal-dir'],
     server,
     guard: flags.if,
+    previewRevision: flags['preview-rev'],
     leases: flags.leases,
     record: flags.record,
     isDryRun: flags['dry-run'],
@@ -82,7 +100,41 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
     { ...options, onPreview: (preview) => isSimple && writeReport(previewText(preview, path, options)) },
     await call.context(),
   );
-  if (isSimple) writeReport(restoredKeysText(report, options));
-  else print({ entries: [restoredKeysEntry(report, options)] });
-  return report.conflictCount > 0 ? 'refused' : 'good';
+  const next = options.isDryRun ? nextRun(call, report.preview) : undefined;
+  if (isSimple) writeReport(next ? dryRunText(next) : restoredKeysText(report, options));
+  else print({ entries: [restoredKeysEntry(report, options, next)] });
+  if (format === 'table' || format === 'fields') writeError(keysBesideTable(report, next));
+  if (report.missed.length === 0) return 'good';
+  return report.missed.every(({ reason }) => reason === 'conflict') ? 'refused' : 'failed';
+}
+
+/** Returns the command that writes what a dry run has shown. It never contains a password. */
+function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview: KeysPreview): NextRun {
+  const [path, key] = [operands[0]!, operands[1]!];
+  const values = new Map(given);
+  const notes: string[] = [];
+  values.delete('dry-run');
+  if (given.has('endpoints')) values.set('endpoints', flags.endpoints.join(','));
+  const isPasswordInUser = flags.password === undefined && flags.user?.includes(':');
+  if (isPasswordInUser) values.set('user', flags.user!.split(':')[0]!);
+  if (values.delete('password') || isPasswordInUser) notes.push('Set ETCDCTL_PASSWORD first.');
+  if (preview.leasedCount > 0 && flags.leases === undefined) {
+    values.set('leases', 'recreate');
+    notes.push(`Keys that had a lease will expire again; ${flagText('leases')} drop keeps them forever.`);
+  }
+  // A member can advance between the two runs.
+  const isLatest = flags.rev === 0 && flags.until === undefined;
+  if (isLatest && statSync(path, { throwIfNoEntry: false })?.isDirectory())
+    values.set('rev', String(preview.sourceRevision));
+  const previewRevision = flags.if === 'any' ? undefined : (flags['preview-rev'] ?? preview.clusterRevision);
+  if (previewRevision !== undefined) values.set('preview-rev', String(previewRevision));
+  const flagWords = [...values].map(([name, value]) => flagWord(name, value));
+  const words = key.startsWith('-') ? [...flagWords, '--', argument(key)] : [argument(key), ...flagWords];
+  return { command: ['etcdkit kv restore', pathArgument(path), ...words].join(' '), previewRevision, notes };
+}
+
+function flagWord(name: string, value: string): string {
+  const isBoolean = (FLAGS as Flags)[name]?.kind === 'boolean';
+  if (!isBoolean) return `${flagText(name)} ${argument(value)}`;
+  return value === 'true' ? flagText(name) : `${flagText(name)}=${value}`;
 }
