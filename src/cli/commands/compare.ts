@@ -1,4 +1,5 @@
 /** The `compare` command. */
+import { UsageError } from '../../errors.ts';
 import type { CompareReport } from '../../ops/inspect/compare.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Ending } from '../exit.ts';
@@ -10,8 +11,8 @@ export const compare = defineCommand({
   name: 'compare',
   summary: 'Compare members of a cluster and recommend one to keep',
   detail:
-    'Accepts data directories of stopped members, databases and backups. Verifies each input and hashes it at the highest common revision. If the hashes differ, reports the first divergent revision and its keys. Then ranks the members: undamaged first, then those that agree with the majority, then by the most up-to-date WAL, as in a raft election. Exits with 0 if all are undamaged and agree, 1 if their data differs, 2 on failure and 3 on damage.',
-  operands: { usage: '<dir|file> <dir|file>...', min: 2, max: Infinity, upstream: 'own' },
+    'Accepts data directories of stopped members, databases and backups. Verifies each input and hashes it at the highest common revision. If the hashes differ, reports the first divergent revision and its keys. Members also differ if they have different revisions at the same entry. One input is enough only if it is the only voter of its cluster. Then ranks the members: undamaged first, then those that agree with the majority, then by the most up-to-date WAL, as in a raft election. Exits with 0 if all are undamaged and agree, 1 if their data differs, 2 on failure and 3 on damage.',
+  operands: { usage: '<dir|file>...', min: 1, max: Infinity, upstream: 'own' },
   flags: {},
   isComparison: true,
   examples: [
@@ -26,6 +27,12 @@ async function run(call: CommandCall): Promise<Ending> {
   const print = choosePrinter(call);
   const { compareMembers } = await import('../../ops/inspect/compare.ts');
   const report = await compareMembers(call.operands, await call.context());
+  const isAlone = report.members.length === 1;
+  if (isAlone && report.members[0]!.damageCount === 0 && !report.completeness?.isComplete)
+    throw new UsageError(
+      'usage.arguments',
+      `compare needs a second input: ${call.operands[0]} is not a whole cluster`,
+    );
   if (format === 'simple') writeReport(compareText(report));
   else print(format === 'json' ? compareDocument(report) : comparisonEntries(report));
   return endingOf(report);
@@ -34,5 +41,5 @@ async function run(call: CommandCall): Promise<Ending> {
 function endingOf({ members, clusters, agreement }: CompareReport): Ending {
   if (members.some(({ damageCount }) => damageCount > 0)) return 'damage';
   const isSame = clusters.length === 1 && agreement?.groups.length === 1 && agreement.leftOut.length === 0;
-  return isSame ? 'good' : 'different';
+  return isSame || members.length === 1 ? 'good' : 'different';
 }

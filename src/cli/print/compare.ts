@@ -31,9 +31,8 @@ export function compareText(report: CompareReport): string {
     const groups = clusters.map((cluster) => `${listed(cluster)} (${clusterText(cluster[0]!)})`);
     return `${text}These are members of different clusters: ${groups.join('; ')}\n`;
   }
-  text += agreement
-    ? agreementText(agreement)
-    : 'No two members share a revision, so their data cannot be compared\n';
+  if (agreement) text += agreementText(agreement);
+  else if (members.length > 1) text += 'No two members share a revision, so their data cannot be compared\n';
   text += divergences.map(divergenceText).join('');
   const best = ranking.filter(({ rank }) => rank === 1).map(({ member }) => member);
   text += `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}\n`;
@@ -79,12 +78,16 @@ function clusterText({ clusterId, knownIds }: ComparedMember): string {
     : `the cluster of ${knownIds.map((id) => id.toString(16)).join(', ')}`;
 }
 
-function agreementText({ revision, compactRevision, isAsServed, groups, leftOut }: Agreement): string {
+function agreementText(agreement: Agreement): string {
+  const { revision, compactRevision, isAsServed, groups, conflicts, leftOut } = agreement;
   const [first, ...others] = groups;
   let text = `Data at revision ${revision}${isAsServed ? '' : `, as if all were compacted at ${compactRevision}`}\n`;
   if (first) text += line('same', `${listed(first.members)}: hash ${first.hash}`);
   for (const { hash, members } of others) text += line('other', `${listed(members)}: hash ${hash}`);
   if (leftOut.length > 0) text += line('unknown', listed(leftOut));
+  const position = ({ path, revision: own, applied }: ComparedMember): string =>
+    `${path} has revision ${own} at entry ${applied!.index}`;
+  for (const [a, b] of conflicts) text += line('differ', `${position(a)}, but ${position(b)}`);
   return text;
 }
 
@@ -170,6 +173,7 @@ export function compareDocument(report: CompareReport): Report {
                 compactRevision: agreement.compactRevision,
                 isAsServed: agreement.isAsServed,
                 groups: agreement.groups.map((group) => ({ hash: group.hash, paths: paths(group.members) })),
+                conflicts: agreement.conflicts.map(paths),
                 unknown: paths(agreement.leftOut),
               }
             : null,

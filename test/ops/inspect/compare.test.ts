@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { after, describe, test, type TestContext } from 'node:test';
+import { compareText } from '../../../src/cli/print/compare.ts';
 import type { Context } from '../../../src/ops/context.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { compareMembers, type CompareReport } from '../../../src/ops/inspect/compare.ts';
@@ -10,6 +11,7 @@ import { commit, hurry } from '../../check/writer.ts';
 import { buildDatabase, compactedAt, type Pair, put } from '../../store/database-builder.ts';
 import { fixture, VERSIONS } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
 const folder = scratch({ after });
@@ -101,5 +103,36 @@ describe('a member with a concurrent writer', () => {
     await assert.rejects(compare([path, fixture('snap/snap-3.6.db')], { progress }), {
       code: 'backup.changing',
     });
+  });
+});
+
+describe('members with equal hashes at their common revision', () => {
+  const write = { put: { key: Buffer.from('order'), value: Buffer.from('paid') } };
+
+  /** Returns a member that has `count` entries after the first write, and rejected the last `rejectedCount` of them. */
+  async function memberWith(t: TestContext, count: number, rejectedCount = 0): Promise<string> {
+    const member = await SimulatedMember.start(t);
+    for (let i = 0; i <= count; i++)
+      member.apply(i > count - rejectedCount ? { put: { ...write.put, lease: 1n } } : write);
+    return await member.directory();
+  }
+
+  test('differ if their revisions differ at the same entry', async (t) => {
+    const paths = [await memberWith(t, 1, 1), await memberWith(t, 1), await memberWith(t, 1)];
+    const report = await compare(paths);
+    assert.equal(report.agreement?.groups.length, 2);
+    assert.deepEqual(order(report).at(-1), [3, paths[0]]);
+    assert.match(
+      compareText(report),
+      /differ +\S+ has revision 2 at entry 4, but \S+ has revision 3 at entry 4/,
+    );
+  });
+
+  test('differ if the entries between them cannot lead from one revision to the other', async (t) => {
+    const groupCount = async (...paths: string[]): Promise<number> =>
+      (await compare(paths)).agreement!.groups.length;
+    assert.equal(await groupCount(await memberWith(t, 1), await memberWith(t, 3, 3)), 2);
+    assert.equal(await groupCount(await memberWith(t, 3), await memberWith(t, 2, 2)), 2);
+    assert.equal(await groupCount(await memberWith(t, 3), await memberWith(t, 1)), 1);
   });
 });

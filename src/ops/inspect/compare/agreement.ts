@@ -1,4 +1,7 @@
-/** Groups members with identical data by hashing each at the highest revision they have in common. */
+/**
+ * Groups members with identical data by hashing each at the highest revision they have in common. Equal hashes say
+ * nothing about later revisions, so the members of a group must also have revisions that fit their entries.
+ */
 import { Pacer } from '../../../bytes/pacer.ts';
 import { CorruptError } from '../../../errors.ts';
 import { assertUnchanged } from '../../../store/database.ts';
@@ -17,6 +20,8 @@ export interface Agreement {
   isAsServed: boolean;
   /** Groups of members with identical data, largest first. */
   groups: HashGroup[];
+  /** Pairs of members that have equal hashes, but cannot have applied the same entries in the same way. */
+  conflicts: Array<[ComparedMember, ComparedMember]>;
   /** Members that lack the revision or whose records are unreadable. */
   leftOut: ComparedMember[];
 }
@@ -40,18 +45,34 @@ export async function findAgreement(
   const isAsServed = holders.every((member) => member.compactRevision === compactRevision);
 
   const groups: HashGroup[] = [];
+  const conflicts: Agreement['conflicts'] = [];
   for (const member of holders) {
     const options = { revision, compactRevision: isAsServed ? undefined : compactRevision };
     const hash = await hashOf(member, options, open, context);
     if (hash === undefined) continue;
-    const group = groups.find((one) => one.hash === hash);
+    const equal = groups.filter((one) => one.hash === hash);
+    const conflictIn = (group: HashGroup): ComparedMember | undefined =>
+      group.members.find((other) => hasConflict(member, other));
+    const group = equal.find((one) => !conflictIn(one));
     if (group) group.members.push(member);
     else groups.push({ hash, members: [member] });
+    if (!group && equal[0]) conflicts.push([conflictIn(equal[0])!, member]);
   }
   groups.sort((a, b) => b.members.length - a.members.length);
   const hashed = new Set(groups.flatMap((group) => group.members));
   const leftOut = members.filter((member) => !hashed.has(member));
-  return { revision, compactRevision, isAsServed, groups, leftOut };
+  return { revision, compactRevision, isAsServed, groups, conflicts, leftOut };
+}
+
+/** Returns whether two members break the rule that an entry adds no revision or one, and the same on every member. */
+function hasConflict(a: ComparedMember, b: ComparedMember): boolean {
+  if (!a.applied || !b.applied || a.damageCount > 0 || b.damageCount > 0) return false;
+  const entryCount = b.applied.index - a.applied.index;
+  if (entryCount < 0) return hasConflict(b, a);
+  // A backup may be from before a restore, which numbers the entries anew.
+  if (entryCount > 0 && !(a.last && b.last)) return false;
+  const revisionCount = b.revision - a.revision;
+  return revisionCount < 0 || revisionCount > entryCount;
 }
 
 const holds = (member: ComparedMember, revision: number): boolean =>
