@@ -162,6 +162,7 @@ export const CODES = {
   'agreement.ahead': 'the database holds writes after its consistent index, which etcd would apply again',
   'agreement.no-entry': 'the database holds a revision that no entry of the complete WAL wrote',
   'agreement.state': 'a live key, lease, user or role differs from the state that the complete WAL produces',
+  'agreement.edited': 'the database is an edited backup, which no WAL continues',
   'agreement.entry': 'etcd cannot apply an entry after the consistent index',
   'agreement.cluster': 'the WAL and the database belong to different clusters',
 
@@ -191,12 +192,14 @@ export const CODES = {
   'recover.nothing': 'the inputs hold no record and no complete WAL',
   'recover.loss': 'data would be lost',
   'recover.until': 'the point to stop at cannot be found in the inputs',
+  'edit.in-place': 'a member cannot be edited in place',
   'edit.rejected': 'an edit is not possible in this state',
   'kv.record': 'the file is not a record of kv restore',
   'kv.preview': 'the cluster does not have the revision of the reviewed preview',
 
   'restore.target-exists': 'the target exists and is not empty',
   'restore.membership': 'the cluster configuration contradicts itself',
+  'restore.bump': 'the hosts of a restore would not reach the same revision',
   'restore.space': 'not enough free space for the result',
   'defrag.failed': 'the rewritten database is not equal to the original',
   'migrate.unsupported': 'this migration is not possible',

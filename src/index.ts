@@ -33,12 +33,7 @@ export { drill, type DrillReport } from './ops/drill.ts';
 export { recover, type RecoverOptions, type RecoverReport } from './ops/recovery/recover.ts';
 export { verifyAgainstCluster } from './ops/cluster/cluster-match.ts';
 export { restoreKeys, type RestoreKeysOptions, type RestoreKeysReport } from './ops/cluster/restore-keys.ts';
-export {
-  editDatabase,
-  type OfflineEditOptions,
-  type EditReport,
-  type EditTarget,
-} from './ops/maintenance/edit.ts';
+export { editDatabase, type OfflineEditOptions, type EditReport } from './ops/maintenance/edit.ts';
 export type { Until } from './check/until.ts';
 export { Client, type ClientOptions } from './client/client.ts';
 export type { RequestOptions } from './client/attempts.ts';

@@ -44,8 +44,6 @@ export interface StageOptions {
   temporary?: string;
   /** Path of the hard link that keeps the replaced file for a rollback. */
   rollbackPath?: string;
-  /** Leaves the replaced file at `rollbackPath` after the commit. */
-  keepsReplaced?: boolean;
   /**
    * Wraps `unlink`, which removes the superseded database at `path`. The function must call `unlink` and then
    * invalidate the old file. It returns false if the invalidation failed.
@@ -250,7 +248,7 @@ class StagedFile implements Staged {
   }
 
   finish(log: WarningLog | undefined): string[] {
-    const kept = this.#options.keepsReplaced ? undefined : this.#rollbackPath;
+    const kept = this.#rollbackPath;
     const left: string[] = [];
     try {
       if (kept !== undefined && !this.#unlink(kept, () => this.#disk.remove(kept)))

@@ -1,4 +1,4 @@
-/** Hints for damage: the commands that report all of it, or that show what is left. */
+/** Commands that hints and reports suggest: to report all damage, to show what is left, and to restore. */
 import { pathArgument } from '../bytes/shell.ts';
 import { CorruptError } from '../errors.ts';
 
@@ -20,4 +20,10 @@ export function advised(error: unknown, path: string, walDir?: string): unknown 
 /** Returns the hint for a backup whose SHA-256 does not match. */
 export function digestHint(path: string): string {
   return `if there is no intact copy, see what is still readable: etcdkit recover ${pathArgument(path)}`;
+}
+
+/** Returns the command that restores a whole cluster. `oldDataDir` is a directory that the result replaces. */
+export function restoreCommand(path: string, oldDataDir?: string): string {
+  const old = oldDataDir === undefined ? '' : ` --old-data-dir ${pathArgument(oldDataDir)}`;
+  return `etcdkit restore ${pathArgument(path)} --all-members out${old}`;
 }

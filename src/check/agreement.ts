@@ -11,10 +11,14 @@ import { CorruptError, type Finding, RefusedError, type ToolError } from '../err
 import { formatId } from '../format/ids.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
+import { Overlay } from '../store/backend/overlay.ts';
+import { KeyValues } from '../store/mvcc/key-values.ts';
+import { originOf } from '../store/schema/origin.ts';
 import { compareContent, type Coverage } from './agreement/content.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { compareRebuilt } from './agreement/rebuilt.ts';
 import { checkRemaining } from './agreement/remaining.ts';
+import { findNewestRevision } from './agreement/revisions.ts';
 import type { Subject } from './agreement/subject.ts';
 
 interface Comparison extends Coverage {
@@ -29,6 +33,11 @@ interface Comparison extends Coverage {
  */
 export async function checkAgreement(subject: Subject): Promise<Comparison | undefined> {
   const { schema, wal } = subject;
+  if (isEditedBackup(subject)) {
+    const message = 'the database is an edited backup, which must be restored and not copied into a member';
+    subject.sink({ code: 'agreement.edited', severity: 'lossy', where: { file: subject.file }, message });
+    return undefined;
+  }
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
   // to replace it; see `store/start.ts`.
   if (!checkPosition(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
@@ -41,6 +50,13 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   const hasComparedAllKeys = isEqual && (await compareRebuilt(subject));
   await checkRemaining(subject);
   return { ...coverage, hasComparedAllKeys };
+}
+
+function isEditedBackup({ schema, rows, wal }: Subject): boolean {
+  // A member that etcdutl restored from the backup keeps the record, and may pass through the state that it names.
+  if (!schema.storedOrigin || wal.isRestored) return false;
+  const revision = findNewestRevision(rows, Math.max(1, new KeyValues(new Overlay(rows)).compactRevision));
+  return originOf(schema, revision)?.command === 'edit';
 }
 
 /**

@@ -127,8 +127,7 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
   )
     throw foreignWal({ file: path, wal });
   const isUnknownVersion = stored !== undefined && schemaVersionOf(stored) === undefined;
-  // An older base would undo an offline edit, because the WAL does not hold it.
-  if (isUnknownVersion || stored?.edited || !reachesEnd(search, commit)) throw first;
+  if (isUnknownVersion || !reachesEnd(search, commit)) throw first;
   for (const [kind, openCandidate] of fallbacks(search, isContradiction(first) ? undefined : file)) {
     const choice = await attempt(() => qualify(kind, openCandidate(), search));
     if (choice instanceof ToolError) continue;

@@ -1,11 +1,12 @@
 /** Builds the advice that `verify` prints as its last line for a backup or a database. */
 import { pathArgument } from '../bytes/shell.ts';
 import type { Findings } from './report.ts';
+import { restoreCommand } from './advice.ts';
 
 /** Returns the next step for the operator. A command is suggested only if it would accept the file. */
 export function fileAdvice(path: string, kind: 'backup' | 'database', findings: Findings): string {
   const file = pathArgument(path);
-  const restore = `etcdkit snapshot restore ${file} --data-dir NEW${kind === 'database' ? ' --skip-hash-check' : ''}`;
+  const restore = `${restoreCommand(path)}${kind === 'database' ? ' --skip-hash-check' : ''}`;
   if (findings.damageCount === 0)
     return `${kind === 'database' ? 'has no SHA-256, but ' : ''}can be restored: ${restore}`;
   const isFullyChecked = findings

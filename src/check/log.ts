@@ -263,8 +263,6 @@ function reportOther(name: string, path: string, sink: FindingSink): void {
   if (name.endsWith('.broken')) note(`${name} was set aside because it could not be read`);
   else if (name.startsWith('db.tmp') || name.startsWith('tmp'))
     note(`${name} was left behind by an interrupted run, and may be removed`);
-  else if (name === 'db.before-edit')
-    note(`${name} is the database from before an edit, and may be removed once etcd runs`);
   else note(`${name} is not an etcd file`);
 }
 

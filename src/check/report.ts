@@ -3,6 +3,7 @@ import type { Pacer } from '../bytes/pacer.ts';
 import type { Finding, FindingSink, Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { Version } from '../store/schema/buckets.ts';
+import type { Origin } from '../store/schema/origin.ts';
 
 /** Layers in the order in which they are checked. */
 export const LAYERS = ['file', 'pages', 'content', 'schema', 'log'] as const;
@@ -64,6 +65,8 @@ export interface VerifyReport {
   totalBytes: number;
   /** Statistics of a readable input, keyed by the names that etcd uses for them. */
   facts: Record<string, string | number>;
+  /** Set only for a backup that etcdkit derived from another input. */
+  origin?: Origin;
   /** For a directory: where each etcd version would start, or why it cannot. */
   starts: StartReport[];
   /** Next step for the operator. */

@@ -4,15 +4,9 @@ import type { ErrorCode, FindingSink, Severity, Where } from '../errors.ts';
 import { role, user, type User } from '../format/proto/authpb.ts';
 import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
-import {
-  BUCKETS,
-  CLUSTER_VERSION,
-  DOWNGRADE,
-  EDIT_MARK,
-  META_FIELDS,
-  VERSIONS,
-} from '../store/schema/buckets.ts';
+import { BUCKETS, CLUSTER_VERSION, DOWNGRADE, META_FIELDS, VERSIONS } from '../store/schema/buckets.ts';
 import { isBeforeStorageVersion, parseVersion } from '../store/schema/migrate.ts';
+import { ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState, schemaVersionOf, isSemanticVersion } from '../store/schema/state.ts';
 import { nonUtf8Name } from '../store/upgrade.ts';
@@ -76,7 +70,7 @@ function checkBuckets(walk: DatabaseWalk, report: Report): void {
     report('schema.bucket', 'lossy', `bucket ${JSON.stringify(label)} is not an etcd bucket`, where);
   }
   const known: Array<[string, readonly string[]]> = [
-    ['meta', [...Object.keys(META_FIELDS), EDIT_MARK]],
+    ['meta', [...Object.keys(META_FIELDS), ORIGIN_KEY]],
     ['auth', AUTH_FIELDS],
     ['cluster', CLUSTER_FIELDS],
   ];

@@ -10,7 +10,7 @@ import { type ByteLine, Findings, type InputKind, type VerifyReport } from './re
 /** Number of attempts to read an input that keeps changing. */
 export const TRIES = 3;
 
-type Judged = Pick<VerifyReport, 'path' | 'kind' | 'bytes' | 'facts' | 'starts'>;
+type Judged = Pick<VerifyReport, 'path' | 'kind' | 'bytes' | 'facts' | 'starts' | 'origin'>;
 
 /** Returns the report of a completed check. */
 export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {

@@ -9,6 +9,8 @@ import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
+import { compactRevisionOf } from '../store/mvcc/marks.ts';
+import { type Origin, originOf } from '../store/schema/origin.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { digestHint } from './advice.ts';
 import {
@@ -112,6 +114,7 @@ class Pass {
   /** Whether the walk found all records and rows readable. */
   #isTreeIntact = false;
   #starts: VerifyReport['starts'] = [];
+  #origin: Origin | undefined;
 
   constructor({ path, input, options, findings }: Subject) {
     this.#path = path;
@@ -215,6 +218,10 @@ class Pass {
     const state = checkSchema(walk, sinks.schema ?? (() => {}));
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost) this.#facts = factsOf(walk, state, { isCopy: level !== undefined });
+    this.#origin = originOf(
+      state,
+      walk.history && Math.max(walk.history.revision, compactRevisionOf(walk.marks)),
+    );
     return state;
   }
 
@@ -262,6 +269,7 @@ class Pass {
       kind,
       bytes: this.#bytes,
       facts: this.#facts,
+      ...(this.#origin && { origin: this.#origin }),
       // etcd can panic on any damaged page. With page damage, list only the versions that certainly cannot start.
       starts: this.#hasPageDamage()
         ? this.#starts.filter(({ obstacle }) => obstacle !== undefined)

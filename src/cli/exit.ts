@@ -84,7 +84,9 @@ export function describeError(error: unknown, style: Style, isVerbose = false): 
   const lines = [`Error: ${error.message}`];
   const where = error.where ? describeWhere(error.where) : '';
   if (where !== '' && !error.message.includes(where)) lines.push(`  at: ${where}`);
-  for (const hint of error.hint?.split('\n') ?? []) lines.push(`  hint: ${hint}`);
+  // An indented line of a hint is a command, which stands alone so that it can be copied.
+  for (const hint of error.hint?.split('\n') ?? [])
+    lines.push(hint.startsWith(' ') ? `  ${hint}` : `  hint: ${hint}`);
   const causes = isVerbose ? describeCauses(error.cause) : [];
   return `${[...lines.map(withFinalNames), ...causes].map(escapeControls).join('\n')}\n`;
 }

@@ -22,9 +22,8 @@ Serve        serve             Serve etcd's v3 API from a data directory or a re
 
 Examples:
   etcdkit verify backup.db                                    # is the backup good?
-  etcdkit restore backup.db --data-dir /var/lib/etcd          # restore a single member
-  etcdkit restore backup.db --all-members out \\
-    --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380,c=https://10.0.0.3:2380
+  etcdkit restore backup.db --all-members out                 # restore every member
+  etcdkit restore backup.db --data-dir new.etcd               # or one member on localhost
   etcdkit recover /var/lib/etcd -o rescued.db                 # if there is no good backup
   etcdkit k8s get backup.db pods -A                           # list the pods in a backup
   etcdkit serve backup.db                                     # read a backup with etcdctl

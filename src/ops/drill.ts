@@ -84,6 +84,8 @@ async function runSteps(input: OpenedInput, options: DrillOptions): Promise<Dril
       target: { allMembers: directory },
       initialCluster: DRILL_CLUSTER.join(','),
       token: DRILL_TOKEN,
+      // The hash is compared at the revision of the backup, which a bump would compact.
+      bump: 0,
     });
     const dirs = report.members.map(({ dataDir }) => dataDir).filter((dir) => dir !== undefined);
     return {

@@ -75,5 +75,5 @@ export function receivedName(index: number): string {
   return `${index.toString(16).padStart(16, '0')}.snap.db`;
 }
 
-/** Suffix of the database that `edit --data-dir` has replaced. */
-export const BEFORE_EDIT_SUFFIX = '.before-edit';
+/** Default of `--quota-backend-bytes` (etcd v3.6 server/storage/quota.go). */
+export const DEFAULT_QUOTA = 2 * 1024 ** 3;

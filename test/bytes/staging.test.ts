@@ -15,7 +15,7 @@ import { type Disk, realDisk } from '../../src/bytes/disk.ts';
 import { removeTree, type StagedFile, stageDirectory, stageFile, syncTree } from '../../src/bytes/staging.ts';
 import { temporaryPath } from '../../src/bytes/temporary-name.ts';
 import { ToolError } from '../../src/errors.ts';
-import { editDatabase, migrate, plainContext } from '../../src/index.ts';
+import { defragment, migrate, plainContext } from '../../src/index.ts';
 import { type Fault, faultyDisk, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
 import { copyFixture } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
@@ -228,15 +228,11 @@ describe('a staged directory', () => {
 test('makes the link to the old database durable before the new one replaces it', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const { disk, calls } = recordingDisk(hastyDisk());
-  await editDatabase(
-    { dataDir },
-    { changes: { compact: 'latest' }, timeoutMs: 1000 },
-    plainContext({ disk }),
-  );
+  await defragment({ dataDir }, { timeoutMs: 1000 }, plainContext({ disk }));
   const steps = calls
     .filter(({ operation }) => ['link', 'rename', 'syncDirectory'].includes(operation))
     .map(({ operation, path, to }) => `${operation} ${basename(to ?? path)}`);
-  assert.deepEqual(steps, ['link db.before-edit', 'syncDirectory snap', 'rename db', 'syncDirectory snap']);
+  assert.match(steps.join(), /^link db\.tmp\S*,syncDirectory snap,rename db,syncDirectory snap/);
 });
 
 // A crash during the rollback must not leave the new database with the old WAL, or the new WAL without its .snap file.

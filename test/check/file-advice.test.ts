@@ -94,7 +94,8 @@ for (const [title, bytes] of Object.entries(USABLE)) {
     const path = join(folder, 'my backup.db');
     writeFileSync(path, bytes);
     runPrinted((await verify(path)).next, folder);
-    const { damageCount, facts } = await verify(join(folder, 'NEW'));
+    const result = title.includes('freelist') ? 'NEW' : 'out/default.etcd';
+    const { damageCount, facts } = await verify(join(folder, result));
     assert.deepEqual([damageCount, facts['keys']], [0, 100]);
   });
 }

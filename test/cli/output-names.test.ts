@@ -29,9 +29,7 @@ const NOT_OUTPUTS = new Set([
   ...Object.keys(CONNECTION_FLAGS),
   ...`bump-revision compact config-file data-dir delete delete-prefix encryption-config from-command
     initial-advertise-peer-urls initial-cluster initial-cluster-token learner name namespace old-data-dir owner
-    registry-prefix remove-member source-wal-dir start-snap stream-decoder to-command under until wal-dir`.split(
-    /\s+/,
-  ),
+    registry-prefix source-wal-dir start-snap stream-decoder to-command under until wal-dir`.split(/\s+/),
 ]);
 /** Outputs whose flag names an input in other commands. */
 const ALSO_OUTPUTS = ['snapshot restore data-dir', 'snapshot restore wal-dir'];
@@ -115,6 +113,7 @@ test('every stream writes the same content to a file, to gzip and to stdout', as
     ['snapshot', 'save', '--endpoints', endpoint],
     ['snapshot', 'save', '--data-dir', dataDir, '-o'],
     ['ctl', 'snapshot', 'save', '--endpoints', endpoint],
+    ['edit', BACKUP_PATH, '--compact', '-o'],
     ['report', BACKUP_PATH, '-o'],
     ['db', 'map', BACKUP_PATH, '-o'],
   ];
@@ -143,7 +142,7 @@ test('every stream writes the same content to a file, to gzip and to stdout', as
       const piped = await run([...line, ...more]);
       assert.deepEqual([piped.exitCode, piped.names], [0, []], piped.stderr);
       assertSame(piped.stdout);
-      assert.match(piped.stderr, more.length > 1 && line[0] !== 'ctl' ? /^[[{]/ : /saved|wrote|drew/);
+      assert.match(piped.stderr, more.length > 1 && line[0] !== 'ctl' ? /^[[{]/ : /saved|wrote|drew|edited/);
     }
   }
 });

@@ -30,7 +30,7 @@ function largeBackup(name: string, { missing = 0, isAltered = false }): string {
 const COMMANDS = [
   (path: string) => ['snapshot', 'verify', path],
   (path: string) => ['defrag', path, '-o', 'out.db'],
-  (path: string) => ['snapshot', 'restore', path, '--data-dir=out'],
+  (path: string) => ['snapshot', 'restore', path, '--data-dir=out', '--initial-cluster-token=fixed'],
 ];
 
 function run(

@@ -30,8 +30,6 @@ export interface Case {
   isRefusedOnceDone?: boolean;
   /** Paths that the error message asks to remove if a kill between two units makes a second run refuse. */
   inTheWay?: readonly string[];
-  /** A stage from which a second run cannot complete the work, and its error message. */
-  rejected?: { stage: number; message: RegExp };
 }
 
 export const TIMEOUT_MS = 2000;

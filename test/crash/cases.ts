@@ -265,38 +265,28 @@ const RECOVERIES: Case[] = [
   },
 ];
 
-const EDIT = { changes: { compact: 'latest' }, timeoutMs: TIMEOUT_MS } as const;
+const editTo =
+  (path: string): Case['run'] =>
+  (root, context) =>
+    editDatabase(
+      join(root, path),
+      { changes: { compact: 'latest' }, output: join(root, 'here/edited.db') },
+      context,
+    );
 
 const EDITS: Case[] = [
   {
     name: 'edit of a stopped member',
     isInGate: true,
     before: behind,
-    run: (root, context) => editDatabase({ dataDir: join(root, 'data') }, EDIT, context),
-    checked: [{ path: 'data' }],
-    swapped: DATA_DATABASE,
+    run: editTo('data'),
+    checked: [{ path: 'data' }, { path: 'here/edited.db' }],
     isRefusedOnceDone: true,
-    inTheWay: [`${DATA_DATABASE}.before-edit`],
-  },
-  {
-    name: 'edit that removes a member',
-    before: dataDirectory('restore/restored-3node-by-3.6.tar.gz', 'r3.6'),
-    run(root, context) {
-      const changes = { removeMembers: [0xa558a9a88b05001bn] };
-      return editDatabase({ dataDir: join(root, 'data') }, { ...EDIT, changes }, context);
-    },
-    checked: [{ path: 'data' }],
-    swapped: DATA_DATABASE,
-    isRefusedOnceDone: true,
-    inTheWay: [`${DATA_DATABASE}.before-edit`],
-    // The WAL is committed before the database. It already holds the removal, so the same edit is rejected.
-    rejected: { stage: 2, message: /ID removed$/ },
   },
   {
     name: 'edit of a backup',
     before: backup('3.6'),
-    run: (root, context) =>
-      editDatabase({ file: join(root, 'backup.db'), output: join(root, 'here/edited.db') }, EDIT, context),
+    run: editTo('backup.db'),
     checked: [{ path: 'backup.db' }, { path: 'here/edited.db' }],
     isRefusedOnceDone: true,
   },

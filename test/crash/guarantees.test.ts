@@ -218,7 +218,6 @@ guarantee('refuses a locked database', IGNORING_LOCK, async (t, of, { before }) 
 const IGNORING_WAL_LOCK = [
   /^defrag of a data directory$/,
   /^(?:restore from|save of|recover of|edit of) a stopped member$/,
-  /^edit that removes a member$/,
   /^convert of a LevelDB to a file$/,
 ];
 

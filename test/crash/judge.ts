@@ -91,12 +91,11 @@ export class World {
   /** Repeats the operation after a kill or a fault, and asserts that it reaches the new state. */
   async runAgain(root: string, { stage }: Judgement): Promise<void> {
     const run = (): Promise<unknown> => this.run(root, hastyDisk());
-    const { isRefusedOnceDone, inTheWay, rejected, versions } = this.case;
+    const { isRefusedOnceDone, inTheWay, versions } = this.case;
     if (stage === this.units.length && isRefusedOnceDone) await assert.rejects(run, RefusedError);
     else if (stage > 0 && inTheWay) {
       await assert.rejects(run, RefusedError);
       for (const path of inTheWay) rmSync(join(root, path), { recursive: true, force: true });
-      if (stage === rejected?.stage) return await assert.rejects(run, { message: rejected.message });
       await run();
     } else await run();
     const second = await this.judge(root);

@@ -247,9 +247,9 @@ describe('a bumped revision', { concurrency: 2 }, () => {
     const { header } = await getAll(old);
     await old.kill();
 
-    const { report, start } = await restoreOne(dir, snapshot, { bump: 'auto', oldDataDir });
-    assert.ok(report.bump!.newRevision > header.revision, JSON.stringify(report.bump));
-    assert.ok(report.bump!.newRevision < header.revision + 3000);
+    const { report, start } = await restoreOne(dir, snapshot, { oldDataDirs: [oldDataDir] });
+    assert.ok(report.bump!.newRevision >= header.revision + 1e9, JSON.stringify(report.bump));
+    assert.ok(report.bump!.newRevision < header.revision + 1e9 + 3000);
     const server = await started(t, '3.6', start);
     assert.equal((await getAll(server)).header.revision, report.bump!.newRevision);
   });

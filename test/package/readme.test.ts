@@ -20,7 +20,7 @@ after(endGolden);
 /** Directory that outlives the server of a test. */
 const home = scratch({ after });
 const ENDPOINT = '127.0.0.1:2379';
-const CLUSTER = USAGE_BLOCKS.flat().find((line) => line.startsWith('CLUSTER='));
+const CLUSTER = 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380';
 
 /** Scripts that create the files which a command names. Paths of a host are relative here. */
 const INPUTS: Record<string, string> = {
@@ -30,8 +30,7 @@ const INPUTS: Record<string, string> = {
   '/var/lib/etcd':
     'mkdir -p var/lib/etcd\ntar xzf kubernetes/k8s-small-datadir-3.6.tar.gz -C var/lib/etcd --strip-components=1',
   '/backups': 'mkdir backups; cp snap/snap-3.6.db backups',
-  'a.etcd': `${CLUSTER}; etcdkit restore snap/snap-3.6.db --all-members . --initial-cluster $CLUSTER`,
-  $CLUSTER: `${CLUSTER}`,
+  'a.etcd': `etcdkit restore snap/snap-3.6.db --all-members . --initial-cluster ${CLUSTER}`,
   // The project is already built.
   'npm start': `export npm_config_ignore_scripts=true; ln -s . fixtures; ln -s ${argument(projectRoot())}/bin .; cp ${argument(projectRoot())}/package.json .`,
 };

@@ -27,6 +27,7 @@ const ALLOWED: Readonly<Record<string, Condition>> = {
   'needs x64': always,
   'needs classic-level': always,
   'needs flock': always,
+  'needs micromamba': always,
   'needs strace': always,
   'needs fish': always,
   'needs zsh': always,

@@ -50,11 +50,11 @@ export async function compareContent(subject: Subject): Promise<Coverage> {
 }
 
 function alignmentInputOf({ rows, schema, wal, pacer }: Subject): AlignmentInput {
-  const { consistentIndex = 0, isAuthEnabled, alarms, edited } = schema;
+  const { consistentIndex = 0, isAuthEnabled, alarms } = schema;
   const { compactRevision } = new KeyValues(new Overlay(rows));
-  const floor = Math.max(compactRevision, edited?.revision ?? 0, EMPTY_STORE_REVISION);
-  // `--force-new-cluster` can replace entries that the database has already applied. An edit has no entry at all.
-  const after = Math.max(wal.lastForcedIndex, edited?.index ?? 0);
+  const floor = Math.max(compactRevision, EMPTY_STORE_REVISION);
+  // `--force-new-cluster` can replace entries that the database has already applied.
+  const after = wal.lastForcedIndex;
   return {
     wal,
     revisions: new RevisionReader(rows),

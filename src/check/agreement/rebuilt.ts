@@ -32,8 +32,7 @@ const ROW_NAMES: Record<string, (key: Buffer) => string> = {
 export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: Subject): Promise<boolean> {
   const walBytes = wal.reader.summaries.reduce((sum, { readBytes }) => sum + readBytes, 0);
   if (wal.whyIncomplete !== undefined || wal.lastForcedIndex > 0 || walBytes > WAL_BYTES_MAX) return false;
-  const { consistentIndex: upTo = 0, edited } = schema;
-  if (edited) return false;
+  const { consistentIndex: upTo = 0 } = schema;
   const rebuilt = new Overlay(new BoltView(emptyDatabase(file, dataVersionOf(schema, wal)).source));
   // Replay with the rules of etcd 3.4. That version skips the most checks, so the replay finds every request whose
   // outcome depends on the etcd version.

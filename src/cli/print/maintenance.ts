@@ -4,6 +4,7 @@ import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import type { DefragReport } from '../../ops/maintenance/defrag.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
 import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
+import { keyText } from './key-text.ts';
 import type { Item } from './report.ts';
 
 const LABEL_WIDTH = 11;
@@ -33,7 +34,7 @@ export function defragText(report: DefragReport): string {
   const freed = Math.max(0, sizeBeforeBytes - sizeAfterBytes);
   const sizes = `${humanizeBytes(sizeBeforeBytes)} → ${humanizeBytes(sizeAfterBytes)}`;
   const { historyBytes = 0 } = report;
-  const compaction = `a compaction would free about ${humanizeBytes(historyBytes)} more: etcdkit edit --compact`;
+  const compaction = `a compaction would free about ${humanizeBytes(historyBytes)} more: etcdctl compaction REVISION`;
   const room = `${humanizeBytes(sizeAfterBytes)} needed, of ${humanizeBytes(freeBytes)} free`;
   return (
     `${isDryRun ? 'would defragment' : 'defragmented'} ${path}${output === path ? '' : ` as ${output}`}\n` +
@@ -45,18 +46,23 @@ export function defragText(report: DefragReport): string {
 }
 
 export function editText(report: EditReport): string {
-  const { path, output, before, isDryRun } = report;
-  const target = before === undefined && output !== undefined ? ` as ${output}` : '';
+  const { path, output, deletedKeys, appliedIndex, revision, hashKv, next } = report;
+  const unlisted = report.deletedCount - deletedKeys.length;
+  const deleted = [...deletedKeys.map(keyText), ...(unlisted > 0 ? [`and ${unlisted} more`] : [])];
   return (
-    `${isDryRun ? `would edit ${path}; nothing was written` : `edited ${path}${target}`}\n` +
+    `${report.isDryRun ? `would edit ${path}; nothing was written` : `edited ${path} as ${output}`}
+` +
     report.changes.map((change) => labeledLine('change', change)).join('') +
+    deleted.map((key, i) => labeledLine(i === 0 ? 'deleted' : '', key)).join('') +
     labeledLine('size', `${humanizeBytes(report.sizeBeforeBytes)} → ${humanizeBytes(report.sizeBytes)}`) +
-    labeledLine('result', `revision ${report.revision}, hashKV ${report.hashKv}`) +
-    (before === undefined || isDryRun
-      ? ''
-      : labeledLine('old', `${before}; delete it when etcd runs again`)) +
+    labeledLine('result', `entry ${appliedIndex}, revision ${revision}, hashKV ${hashKv}`) +
     report.notes.map((note) => labeledLine('note', note)).join('') +
-    took(report)
+    took(report) +
+    (next === undefined
+      ? ''
+      : `The result starts a new history. Stop all members, and restore them:
+  ${next}
+`)
   );
 }
 

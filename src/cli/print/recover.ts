@@ -1,7 +1,7 @@
 /** Formats the report of `recover`. */
 import { humanizeBytes, plural, withCommas } from '../../bytes/humanize.ts';
 import { showBytes } from '../../bytes/order.ts';
-import { pathArgument } from '../../bytes/shell.ts';
+import { restoreCommand } from '../../check/advice.ts';
 import { DOUBTS } from '../../ops/recovery/losses.ts';
 import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recovery/recover.ts';
 import { describeBase } from '../../ops/recovery/summary.ts';
@@ -50,7 +50,7 @@ function verdictOf({ isComplete, losses }: RecoverReport): string {
 }
 
 function nextStep({ backup, isComplete }: RecoverReport): string {
-  if (backup) return `restore it: etcdkit snapshot restore ${pathArgument(backup.path)} --data-dir NEW`;
+  if (backup) return `restore it: ${restoreCommand(backup.path)}`;
   const write = 'add -o rescued.db to write the backup';
   return isComplete ? write : `other members or backups as inputs may fill the gaps; ${write}`;
 }

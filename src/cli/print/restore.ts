@@ -1,8 +1,10 @@
 /** Formats the report of `snapshot restore`. */
 import { join } from 'node:path';
+import { escapeControls } from '../../bytes/go-text.ts';
+import { humanizeBytes } from '../../bytes/humanize.ts';
 import { formatId } from '../../format/ids.ts';
 import type { RestoreReport } from '../../ops/snapshot/restore.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { describeOrigin } from '../../store/schema/origin.ts';
 import { labeledLine as line } from './maintenance.ts';
 import type { ReportEntry, ReportValue } from './report.ts';
 
@@ -12,7 +14,7 @@ export function restoreText(report: RestoreReport): string {
   let text = `${isDryRun ? 'would restore' : 'restored'} ${report.path} for etcd ${report.targetVersion}\n`;
   text += line(
     'cluster',
-    `${formatId(report.clusterId)}, ${members.length} member${members.length === 1 ? '' : 's'}`,
+    `${formatId(report.clusterId)}, ${members.length} member${members.length === 1 ? '' : 's'}, token ${report.token}`,
   );
   for (const { id, name, peerUrls, isLearner, dataDir } of members) {
     const parts = [formatId(id), name, peerUrls.join(','), ...(isLearner ? ['learner'] : [])];
@@ -23,6 +25,8 @@ export function restoreText(report: RestoreReport): string {
     text += line('log', walDir);
   }
   text += line('snapshot', describeSnapshot(report));
+  for (const change of report.origin ? describeOrigin(report.origin) : [])
+    text += line('origin', escapeControls(change));
   text += line('database', describeDatabase(report));
   text += line('versions', describeVersions(report));
   if (report.bump)
@@ -89,6 +93,7 @@ export function restoreJson(report: RestoreReport): ReportValue {
     path: report.path,
     dryRun: report.isDryRun,
     clusterId: formatId(report.clusterId),
+    token: report.token,
     members: report.members.map(({ id, ...member }) => ({ id: formatId(id), ...member })),
     targetVersion: report.targetVersion,
     snapshotVersion: report.snapshotVersion,
@@ -96,8 +101,9 @@ export function restoreJson(report: RestoreReport): ReportValue {
     clusterVersionBefore: report.clusterVersionBefore ?? null,
     revision: report.revision,
     bump: bump
-      ? { amount: bump.amount, newRevision: bump.newRevision, ...(bump.old ? { old: { ...bump.old } } : {}) }
+      ? { amount: bump.amount, newRevision: bump.newRevision, old: bump.old.map((one) => ({ ...one })) }
       : null,
+    origin: report.origin ? { ...report.origin } : null,
     sourceBytes: report.sourceBytes,
     databaseBytes: report.databaseBytes,
     records: report.recordCount ?? null,
@@ -119,6 +125,7 @@ export function restoreJson(report: RestoreReport): ReportValue {
 export function restoreEntries(report: RestoreReport): ReportEntry[] {
   return report.members.map(({ id, name, peerUrls, isLearner, dataDir }) => [
     { field: 'Cluster', value: formatId(report.clusterId) },
+    { field: 'Token', value: report.token },
     { field: 'Member', column: 'member', value: formatId(id) },
     { field: 'Name', column: 'name', value: name },
     { field: 'Peer URLs', column: 'peer urls', value: peerUrls.join(',') },

@@ -4,6 +4,7 @@ import { escapeControls } from '../../bytes/go-text.ts';
 import { plural, withCommas } from '../../bytes/humanize.ts';
 import { type ClusterMatch, type LayerReport, type VerifyReport } from '../../check/report.ts';
 import { describeWhere, type Finding } from '../../errors.ts';
+import { describeOrigin } from '../../store/schema/origin.ts';
 import type { ReportEntry } from './report.ts';
 
 const LABEL_WIDTH = 9;
@@ -45,6 +46,7 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
     text += reportLine('…', `and ${withCommas(count - shownFindings)} more; -w json has the first 1,000`);
   if (report.kind !== 'unknown' && totalBytes > 0) {
     text += reportLine('is', describeContent(report));
+    for (const line of report.origin ? describeOrigin(report.origin) : []) text += reportLine('origin', line);
     text += reportLine('layers', layers.map(describeLayer).join(' · '));
     const parts = bytes.map(
       ({ what, bytes: size, status }) =>

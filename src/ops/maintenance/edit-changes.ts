@@ -1,11 +1,10 @@
-/** The changes that `edit` can make. Each is deterministic, so equal members stay equal. */
+/** The changes that `edit` can make. The same input and the same changes give the same backup. */
 import { createHash } from 'node:crypto';
 import { plural } from '../../bytes/humanize.ts';
 import { prefixEnd, showBytes } from '../../bytes/order.ts';
-import { RefusedError, ToolError } from '../../errors.ts';
+import { ToolError } from '../../errors.ts';
 import { encodeBase64, hashSync } from '../../format/bcrypt.ts';
 import { formatId } from '../../format/ids.ts';
-import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { ALARM_NAMES, alarmMember } from '../../format/proto/rpcpb.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
@@ -16,13 +15,13 @@ import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 export interface EditChanges {
   /** Leases to revoke with their keys. `expired` means those whose TTL has passed since the last write to the file. */
   revokeLeases?: ReadonlyArray<bigint | 'expired'>;
+  deleteKeys?: readonly Uint8Array[];
   deletePrefixes?: readonly Uint8Array[];
   compact?: number | 'latest' | undefined;
   /** Clears all alarms. */
   disarm?: boolean;
   disableAuth?: boolean;
   password?: { user: string; password: string } | undefined;
-  removeMembers?: readonly bigint[];
 }
 
 export interface EditedState {
@@ -30,8 +29,6 @@ export interface EditedState {
   rows: Backend;
   /** Seconds since the last write to the input. */
   ageSeconds: number;
-  /** Id of the member that owns the data directory. */
-  self: bigint | undefined;
 }
 
 /** etcd's default for `--bcrypt-cost`, as bcrypt writes it. */
@@ -41,15 +38,15 @@ const PASSWORD_SIZE_MAX = 72;
 
 /** Makes the changes and returns one line for each. Throws `edit.rejected` if one is not possible. */
 export function makeChanges(changes: EditChanges, state: EditedState): string[] {
-  const { revokeLeases = [], deletePrefixes = [], compact, password, removeMembers = [] } = changes;
+  const { revokeLeases = [], deleteKeys = [], deletePrefixes = [], compact, password } = changes;
   return [
     ...revokeLeases.flatMap((lease) => (lease === 'expired' ? revokeExpired(state) : revoke(lease, state))),
+    ...deleteKeys.map((key) => deleteKey(key, state)),
     ...deletePrefixes.map((prefix) => deletePrefix(prefix, state)),
     ...(compact === undefined ? [] : [compactTo(compact, state)]),
     ...(changes.disarm ? disarm(state) : []),
     ...(changes.disableAuth ? [disableAuth(state)] : []),
     ...(password ? [setPassword(password, state)] : []),
-    ...removeMembers.map((id) => removeMember(id, state)),
   ];
 }
 
@@ -58,11 +55,9 @@ function attempt(doing: string, run: () => void, hint: string): void {
     run();
   } catch (error) {
     if (!isRejection(error)) throw error;
-    throw new ToolError(
-      'edit.rejected',
-      `cannot ${doing}: ${error.message.replace(/^(?:etcdserver|membership): /, '')}`,
-      { hint },
-    );
+    throw new ToolError('edit.rejected', `cannot ${doing}: ${error.message.replace(/^etcdserver: /, '')}`, {
+      hint,
+    });
   }
 }
 
@@ -81,6 +76,21 @@ function revokeExpired(state: EditedState): string[] {
   return expired.length > 0
     ? expired.map((id) => revoke(id, state))
     : ['no lease has expired since the last write'];
+}
+
+function deleteKey(key: Uint8Array, { applier: { keys } }: EditedState): string {
+  const name = showBytes(key);
+  if (keys.has(key)) {
+    keys.change((change) => void change.delete({ key, end: undefined }));
+    return `deleted the key ${name} at revision ${keys.revision}`;
+  }
+  const count = keys.count({ key, end: prefixEnd(key) });
+  if (count === 0) return `the key ${name} does not exist`;
+  throw new ToolError(
+    'edit.rejected',
+    `cannot delete ${name}: it is not a key, but the prefix of ${plural(count, 'key')}`,
+    { hint: 'to delete all of them, use --delete-prefix' },
+  );
 }
 
 function deletePrefix(prefix: Uint8Array, { applier: { keys } }: EditedState): string {
@@ -132,7 +142,7 @@ function setPassword(
   const user = users.user(name);
   if (user?.options?.noPassword)
     throw new ToolError('edit.rejected', `cannot ${doing}: the user was created without one`);
-  // The old hash holds a random salt. A salt derived from it is unpredictable too, and equal on all members.
+  // The old hash holds a random salt. A salt derived from it is unpredictable too, and equal in every run.
   const salt = createHash('sha256')
     .update(user?.password ?? '')
     .update(name)
@@ -141,18 +151,4 @@ function setPassword(
   const request = { name, password: '', hashedPassword: Buffer.from(hash).toString('base64') };
   attempt(doing, () => users.changePassword(request), 'list the users with etcdkit auth ls');
   return `changed the password of user ${JSON.stringify(name)}`;
-}
-
-function removeMember(id: bigint, { applier: { cluster }, self }: EditedState): string {
-  const doing = `remove member ${formatId(id)}`;
-  const voters = cluster.members().filter(({ isLearner }) => !isLearner);
-  if (id === self || (voters.length === 1 && voters[0]!.id === id))
-    throw new RefusedError(
-      'edit.rejected',
-      `cannot ${doing}: ${id === self ? 'this is its own data directory' : 'it is the last voter'}`,
-    );
-  const name = cluster.members().find((member) => member.id === id)?.name;
-  const change = { id: 0n, type: CONF_CHANGE_TYPE.removeNode, nodeId: id };
-  attempt(doing, () => cluster.applyChange(change), 'list the members with etcdkit member ls');
-  return `removed member ${formatId(id)}${name ? ` (${name})` : ''}`;
 }

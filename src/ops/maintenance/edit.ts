@@ -1,314 +1,296 @@
 /**
- * `edit`: changes a backup or a stopped member without a server. The changes are made in memory, and the result is
- * written as a packed database, verified and renamed. A member first applies the committed entries of its WAL.
+ * `edit`: writes a changed backup of a backup or a stopped member. The input is never changed.
+ *
+ * Raft does not know of the changes, so the result starts a new history: every member must be restored from it. Its
+ * origin record keeps the WAL of the old history from being applied to it.
  */
 import { statSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import { identityOf } from '../../bytes/open-file-holders.ts';
+import { dirname, join } from 'node:path';
+import { humanizeBytes, plural } from '../../bytes/humanize.ts';
 import { Pacer } from '../../bytes/pacer.ts';
-import { FileSource } from '../../bytes/source.ts';
-import { commit, discard, freeSpace, type StagedFile, stageFile } from '../../bytes/staging.ts';
-import { advised } from '../../check/advice.ts';
+import { pathArgument } from '../../bytes/shell.ts';
+import type { Source } from '../../bytes/source.ts';
+import { freeSpace, type StagedFile } from '../../bytes/staging.ts';
+import { advised, restoreCommand } from '../../check/advice.ts';
 import type { Base } from '../../check/base.ts';
 import { describeReplay, replayMember } from '../../check/member-replay.ts';
-import { CorruptError, RefusedError, UnsupportedError, UsageError } from '../../errors.ts';
+import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
-import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
-import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
+import { SNAP_DIRECTORY } from '../../format/datadir.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import { engineAt } from '../../store/backend/engine-name.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
 import { boltTarget } from '../../store/new-file.ts';
-import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
-import { BUCKETS, EDIT_MARK } from '../../store/schema/buckets.ts';
-import { encodeIndex } from '../../store/schema/rows.ts';
-import { BEFORE_EDIT_SUFFIX } from '../../store/start.ts';
+import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/rewrite.ts';
+import { BUCKETS } from '../../store/schema/buckets.ts';
+import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import { decodeSchema } from '../../store/schema/state.ts';
 import type { Context } from '../context.ts';
-import { assertAbsent } from '../output-path.ts';
+import { OutputFile } from '../output-file.ts';
+import { formOf } from '../output-name.ts';
 import { recoverCommand } from '../recovery/summary.ts';
+import { isDirectory } from '../snapshot/restore/directory.ts';
 import { assertBackupUndamaged } from '../sound.ts';
-import { assertStopped } from '../stopped.ts';
+import { runningMember } from '../stopped.ts';
 import { checkedSource } from './checked-copy.ts';
-import type { DefragOptions } from './defrag.ts';
 import { type EditChanges, makeChanges } from './edit-changes.ts';
-import { assertDatabase, assertNoWriter, lockDatabase } from './exclusive.ts';
-import { stageAppended } from './migrate-files.ts';
-import { removeUnfinished, replacementOptions } from './replacement.ts';
+import { findV2Data } from './v2store.ts';
 
-/** A stopped member, whose database is replaced, or a file and the path of the result. A dry run needs no path. */
-export type EditTarget =
-  | { dataDir: string; walDir?: string | undefined }
-  | { file: string; output: string | undefined };
-
-export interface OfflineEditOptions extends DefragOptions {
+export interface OfflineEditOptions {
   changes: EditChanges;
+  /** Path of the backup to create. It must not exist. `-` is stdout, and `.gz` is gzip. A dry run needs none. */
+  output?: string | undefined;
+  /** WAL directory of the input, if it is outside its data directory. */
+  walDir?: string | undefined;
+  /** Reports the result without writing it. */
+  isDryRun?: boolean | undefined;
 }
 
 export interface EditReport {
   path: string;
-  /** Path of the result, and of the database that it replaced. */
   output: string | undefined;
-  before: string | undefined;
   isDryRun: boolean;
   /** One line for each change. */
   changes: string[];
+  /** The first few keys that were deleted, as `latin1` strings, and the number of all. */
+  deletedKeys: string[];
+  deletedCount: number;
   notes: string[];
+  /** Index of the last WAL entry that the result includes. */
+  appliedIndex: number;
   revision: number;
   sizeBeforeBytes: number;
   sizeBytes: number;
-  /** Hash of the keys, as printed by `hashkv`. It is equal on members that had the same keys and the same edit. */
+  /** Hash of the keys, as printed by `hashkv`. */
   hashKv: number;
+  /** The command that restores all members from the result. Undefined for a dry run. */
+  next: string | undefined;
   tookMs: number;
 }
 
-type Edited = Omit<EditReport, 'path' | 'isDryRun' | 'tookMs'>;
+/** The state that the changes are made to. */
+interface Original extends Disposable {
+  rows: Overlay;
+  /** The database under `rows`. */
+  source: Source;
+  /** Path of the file that was written last. */
+  newestPath: string;
+  notes: string[];
+  assertUnchanged(): void;
+}
 
-const SWAP_LOCK_MS = 1000;
+const DELETED_KEYS_SHOWN = 10;
 const HISTORY_NOTE =
   'deleted values stay in the history and use space; --compact without a revision drops them';
 
-/** Makes the changes. Throws `edit.rejected` if one is not possible, and `CorruptError` if the input is damaged. */
+/**
+ * Writes a backup of the input with the changes, and returns after it is verified and committed. Throws
+ * `edit.rejected` if a change is not possible, `edit.in-place` for a member without `output`, `v2store.custom-content`
+ * for a member with v2 keys, `lock.held` for a running member, and `CorruptError` if the input is damaged.
+ */
 export async function editDatabase(
-  target: EditTarget,
+  path: string,
   options: OfflineEditOptions,
   context: Context,
 ): Promise<EditReport> {
-  const began = performance.now();
-  const { isDryRun = false } = options;
-  const path = 'dataDir' in target ? target.dataDir : target.file;
-  if ('dataDir' in target) assertPlain(path, 'edit --data-dir');
-  const inputOptions = 'dataDir' in target ? { walDir: target.walDir, skipsLevelCopy: true } : {};
-  using input = await openInput(path, inputOptions, context);
+  const file = editOutputOf(path, options, context);
+  using input = await openInput(path, options, context);
   input.assertSound();
-  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
-  const work =
-    'dataDir' in target
-      ? editMember(input, options, pacer)
-      : editBackup(input, target.output, options, pacer);
-  const edited = await input.finish(work.catch((error: unknown) => Promise.reject(advised(error, path))));
-  return { ...edited, path, isDryRun, tookMs: performance.now() - began };
+  const work = editOpened(input, options, file);
+  return await input.finish(
+    work.catch((error: unknown) => Promise.reject(advised(error, path, options.walDir))),
+  );
 }
 
-async function editBackup(
+async function editOpened(
   input: OpenedInput,
-  output: string | undefined,
   options: OfflineEditOptions,
-  pacer: Pacer,
-): Promise<Edited> {
-  const { path, context } = input;
-  if (input.files.memberDir !== undefined)
-    throw new UsageError('usage', `${input.name} holds a data directory, not a backup`, {
-      hint: 'edit a stopped member with --data-dir; unpack an archive first',
-    });
-  if (output !== undefined) assertAbsent(output);
-  assertStopped(path);
-  const database = openDatabase(path);
-  let staged: StagedFile | undefined;
-  try {
-    await rewrite(checkedSource(database), undefined, BOLT_DRY_RUN, pacer);
-    const rows = new Overlay(new BoltView(database.source));
-    const { applier, changes, notes } = await change(rows, options.changes, { path, self: undefined, pacer });
-    if (output !== undefined && !options.isDryRun) staged = stageFile(context.disk, output);
-    const sizeBeforeBytes = database.source.size;
-    const written = await write(
-      rows,
-      staged,
-      { sizeBeforeBytes, hasTrailer: database.trailer !== undefined, pacer },
-      context,
-    );
-    assertUnchanged(database);
-    staged?.commitNew();
-    return {
-      ...written,
-      output,
-      before: undefined,
-      changes,
-      notes,
-      revision: applier.keys.revision,
-      sizeBeforeBytes,
-    };
-  } finally {
-    staged?.discard();
-    database.close();
-  }
-}
+  file: OutputFile | undefined,
+): Promise<EditReport> {
+  const began = performance.now();
+  const { name: path, files, context } = input;
+  const { output, isDryRun = false } = options;
+  const isMember = files.memberDir !== undefined;
+  if (!isMember && options.walDir !== undefined)
+    throw new UsageError('usage.arguments', `--wal-dir requires a data directory, but ${path} is not one`);
+  if (input.isLocked()) throw runningMember(files.database);
+  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
+  using original = await (isMember ? openMember(input, pacer) : openBackup(input, pacer));
+  const changed = await change(original, options.changes, pacer);
 
-async function change(
-  rows: Overlay,
-  changes: EditChanges,
-  { path, self, pacer }: { path: string; self: bigint | undefined; pacer: Pacer },
-): Promise<{ applier: Applier; changes: string[]; notes: string[] }> {
-  const keys = await KeyValues.open(rows, pacer);
-  keys.pending?.finish();
-  const applier = new Applier(rows, keys, { hasTerm: rows.get('meta', Buffer.from('term')) !== undefined });
-  const ageSeconds = (Date.now() - statSync(path).mtimeMs) / 1000;
-  const { revision } = keys;
-  const lines = makeChanges(changes, { applier, rows, ageSeconds, self });
-  const keepsDeleted = keys.revision > Math.max(revision, keys.compactRevision);
-  return { applier, changes: lines, notes: keepsDeleted ? [HISTORY_NOTE] : [] };
-}
-
-/** Computes the size of the result, and writes and verifies it if there is a target. */
-async function write(
-  rows: Overlay,
-  staged: StagedFile | undefined,
-  { sizeBeforeBytes, hasTrailer, pacer }: { sizeBeforeBytes: number; hasTrailer: boolean; pacer: Pacer },
-  context: Context,
-): Promise<Pick<EditReport, 'sizeBytes' | 'hashKv'>> {
-  const source = viewSource(rows, sizeBeforeBytes);
-  const { sizeBytes } = await rewrite(source, undefined, BOLT_DRY_RUN, pacer);
-  const leaves = new GatheredLeaves(rows, { name: 'the edited database', buckets: BUCKETS });
+  const sizeBeforeBytes = original.source.size;
+  const source = viewSource(original.rows, sizeBeforeBytes);
+  const sizeBytes = (await rewrite(source, undefined, BOLT_DRY_RUN, pacer)).sizeBytes + TRAILER_SIZE;
+  const leaves = new GatheredLeaves(original.rows, { name: 'the edited database', buckets: BUCKETS });
   const { hash } = await hashKv(leaves, { revision: 0, pacer });
-  const result = { sizeBytes: sizeBytes + (hasTrailer ? TRAILER_SIZE : 0), hashKv: hash };
-  if (!staged) return result;
-  const freeBytes = freeSpace(dirname(staged.path));
-  if (freeBytes < result.sizeBytes) {
-    const sizes = `${humanizeBytes(result.sizeBytes)} are needed, and ${humanizeBytes(freeBytes)} are free`;
-    throw new RefusedError('restore.space', `cannot write ${staged.path}: ${sizes}`, {
-      hint: 'free some space on that disk',
-    });
+  original.assertUnchanged();
+  let next: string | undefined;
+  if (file && !isDryRun) {
+    await file.write((staged) => write({ original, source, sizeBytes, pacer }, staged, context));
+    next = restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? path : undefined);
   }
-  await rewrite(source, undefined, boltTarget(staged.file, { hasTrailer }), pacer);
-  staged.seal();
-  await assertBackupUndamaged(staged.temporary, context);
-  return result;
+  const tookMs = performance.now() - began;
+  return { ...changed, path, output, isDryRun, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
 }
 
-async function editMember(input: OpenedInput, options: OfflineEditOptions, pacer: Pacer): Promise<Edited> {
-  const { database: path, memberDir } = input.files;
-  if (memberDir === undefined)
-    throw new UsageError('usage', `${input.name} is a file`, {
-      hint: 'pass a file as the argument, with -o for the result',
-    });
-  assertDatabase(path);
-  if (engineAt(path) === 'level')
-    throw new UnsupportedError('upgrade.engine', `${path} is a LevelDB, which edit cannot replace`, {
-      hint: 'run etcdkit convert --to bolt first',
-    });
-  if (options.isDryRun) assertStopped(path);
-  const lock = options.isDryRun ? undefined : await lockDatabase(path, options, input.context);
-  let base: Base | undefined;
-  try {
-    assertAbsent(path + BEFORE_EDIT_SUFFIX, 'it is the database from before the last edit; move it away');
-    base = await input.openBase({ pacer });
-    if (base.kind === 'database' && base.loss === undefined)
-      return await replace(base, options, pacer, input.context);
-    throw new CorruptError('log.start', `${input.name} is damaged: ${base.warnings[0]}`, {
-      hint: `recover it, and edit the result: ${recoverCommand(input.name, input.walDir)} -o rescued.db`,
-    });
-  } finally {
-    base?.close();
-    lock?.release();
-  }
-}
-
-async function replace(
-  base: Base,
-  options: OfflineEditOptions,
-  pacer: Pacer,
+/** Returns the output, which a dry run may lack. Creates nothing, and throws if `editDatabase` would not accept it. */
+export function editOutputOf(
+  path: string,
+  { output, walDir = path, isDryRun }: Omit<OfflineEditOptions, 'changes'>,
   context: Context,
-): Promise<Edited> {
-  const { disk, log } = context;
-  const { wal, database } = base;
-  const { path } = database;
-  const { removeMembers = [] } = options.changes;
-  // The entries that remove members are committed, and so are all entries before them.
-  const { rows, replay } = await replayMember(
-    removeMembers.length > 0 ? { ...base, commit: wal.lastIndex } : base,
-    { pacer },
-  );
-  const self = wal.reader.metadata?.nodeId;
-  const changed = await change(rows, options.changes, { path, self, pacer });
-  const { applier, changes } = changed;
-  const removals = removalEntries(base, removeMembers);
-  for (const entry of removals) applier.apply({ ...entry, type: ENTRY_TYPE.normal, data: new Uint8Array() });
-  const { revision } = applier.keys;
-  rows.put(
-    'meta',
-    Buffer.from(EDIT_MARK),
-    Buffer.concat([applier.consistentIndex, revision].map(encodeIndex)),
-  );
-
-  base.assertUnchanged();
-  const before = path + BEFORE_EDIT_SUFFIX;
-  const staged: StagedFile[] = [];
-  try {
-    if (!options.isDryRun) {
-      removeUnfinished(disk, path);
-      if (removals.length > 0) staged.push(await stageRemovals(base, removals, pacer, context));
-      staged.push(
-        stageFile(disk, path, {
-          ...replacementOptions(disk, path),
-          rollbackPath: before,
-          keepsReplaced: true,
-        }),
-      );
-    }
-    const sizeBeforeBytes = database.source.size;
-    const written = await write(rows, staged.at(-1), { sizeBeforeBytes, hasTrailer: false, pacer }, context);
-    // The check of the whole base would report the staged files as a change.
-    if (database.source instanceof FileSource) assertUnchanged({ ...database, source: database.source });
-    const old = identityOf(path);
-    await staged.at(-1)?.lock({ timeoutMs: SWAP_LOCK_MS, noLock: true });
-    if (!options.isDryRun) await commit(staged, { log, verify: () => assertNoWriter(path, old) });
-    const notes = [
-      ...(replay.lastIndex > replay.from ? describeReplay(replay) : []),
-      ...changed.notes,
-      ...notesOnPeers(applier, removals.at(-1)),
-    ];
-    return { ...written, output: path, before, changes, notes, revision, sizeBeforeBytes };
-  } finally {
-    discard(staged);
-  }
+): OutputFile | undefined {
+  if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir] }, context);
+  if (isDryRun) return undefined;
+  if (isDirectory(path)) throw inPlaceError(path);
+  throw new UsageError('usage.arguments', 'edit needs --output, or --dry-run');
 }
 
-function notesOnPeers({ cluster }: Applier, removal: Removal | undefined): string[] {
-  const count = cluster.members().length;
-  if (count < 2) return [];
-  // Raft requires that committed entries are equal on all members.
-  const position = removal ? `, and the removal at entry ${removal.index} of term ${removal.term}` : '';
-  return [
-    `the cluster has ${count} members, and all need this same edit before any of them starts`,
-    `each must report the same revision and hashKV${position}; replace a member that differs`,
+function inPlaceError(dataDir: string): RefusedError {
+  const hint = [
+    'stop etcd on all members, copy their data directories to one host, and find the newest:',
+    '  etcdkit compare DIR...',
+    'edit the newest, with the changes of this command:',
+    `  etcdkit edit ${pathArgument(dataDir)} -o edited.db CHANGES`,
+    'restore all members from the result:',
+    `  ${restoreCommand('edited.db', dataDir)}`,
   ];
-}
-
-type Removal = { index: number; term: number; type: number; data: Uint8Array };
-
-/** Returns the WAL entries that remove members. Raft takes its voters from the WAL, not from the database. */
-function removalEntries({ wal }: Base, ids: readonly bigint[]): Removal[] {
-  // A new term keeps raft from mistaking these entries for others that a peer holds at the same index.
-  const term = (wal.reader.state?.term ?? 0) + 1;
-  return ids.map((nodeId, i) => {
-    const data = confChange.encode({ type: CONF_CHANGE_TYPE.removeNode, nodeId }, { zeros: 'write' });
-    return { index: wal.lastIndex + 1 + i, term, type: ENTRY_TYPE.confChange, data };
-  });
-}
-
-function stageRemovals(
-  { wal }: Base,
-  entries: readonly Removal[],
-  pacer: Pacer,
-  { disk }: Context,
-): Promise<StagedFile> {
-  const { index, term } = entries.at(-1)!;
-  return stageAppended(
-    disk,
-    { segments: wal.segments, end: wal.reader.end! },
+  return new RefusedError(
+    'edit.in-place',
+    `cannot edit ${dataDir} in place: raft would not know of the edit`,
     {
-      zeros: 'write',
-      append(writer) {
-        for (const entry of entries) writer.entry(entry);
-        writer.state({ term, vote: 0n, commit: index });
-      },
-      isRight: ({ lastIndex, state }) => lastIndex === index && state.commit === index,
-      pacer,
+      hint: hint.join('\n'),
     },
   );
+}
+
+async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<Original> {
+  const database = openDatabase(files.database);
+  try {
+    await rewrite(checkedSource(database), undefined, BOLT_DRY_RUN, pacer);
+  } catch (error) {
+    database.close();
+    throw error;
+  }
+  const isBackup = database.trailer !== undefined && !level;
+  return {
+    rows: new Overlay(new BoltView(database.source)),
+    source: database.source,
+    newestPath: files.database,
+    notes: isBackup ? [] : ['a database alone can lack the last writes; edit its data directory instead'],
+    assertUnchanged: () => assertUnchanged(database),
+    [Symbol.dispose]: () => database.close(),
+  };
+}
+
+async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
+  const base = await input.openBase({ pacer });
+  try {
+    assertEditable(base, input);
+    // After a kill, the last acknowledged write is among the entries that are not known to be committed.
+    const { rows, replay } = await replayMember({ ...base, commit: base.wal.lastIndex }, { pacer });
+    const memberCount = base.schema.members.length;
+    const peers = `this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`;
+    return {
+      rows,
+      source: base.database.source,
+      newestPath: base.wal.segments.at(-1)!.path,
+      notes: [...describeReplay(replay), ...(memberCount > 1 ? [peers] : [])],
+      assertUnchanged: () => base.assertUnchanged(),
+      [Symbol.dispose]: () => base.close(),
+    };
+  } catch (error) {
+    base.close();
+    throw error;
+  }
+}
+
+/** Throws unless a backup can hold everything that the member had. */
+function assertEditable({ kind, loss, warnings, wal }: Base, input: OpenedInput): void {
+  const { name, walDir, files, context } = input;
+  const recover = `${recoverCommand(name, walDir)} --keep-tail -o rescued.db`;
+  if (kind !== 'database' || loss !== undefined)
+    throw new CorruptError('log.start', `${name} is damaged: ${warnings[0]}`, {
+      hint: `recover it, and edit the result: ${recover}`,
+    });
+  const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
+  const snapDir = join(files.memberDir!, SNAP_DIRECTORY);
+  const v2 = findV2Data(snapDir, { records, commit: wal.commit, cluster: wal.cluster }, context);
+  const example = v2.storePaths[0] ?? v2.firstRequest;
+  if (example === undefined) return;
+  throw new RefusedError(
+    'v2store.custom-content',
+    `${name} has keys of the v2 API (${example}), which a backup cannot hold`,
+    { hint: `to give them up, edit the result of: ${recover}` },
+  );
+}
+
+/** Makes the changes in memory, and adds the origin record. */
+async function change(
+  { rows, source, newestPath, notes }: Original,
+  wanted: EditChanges,
+  pacer: Pacer,
+): Promise<
+  Pick<EditReport, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'appliedIndex' | 'revision'>
+> {
+  const schema = decodeSchema(schemaRows(rows), { file: source.name });
+  const keys = await KeyValues.open(rows, pacer);
+  keys.pending?.finish();
+  const applier = new Applier(rows, keys, { hasTerm: schema.term !== undefined });
+  const revisionBefore = keys.revision;
+  const deletedKeys: string[] = [];
+  let deletedCount = 0;
+  keys.onRevision = (_, deletions) => {
+    deletedCount += deletions.length;
+    deletedKeys.push(...deletions.slice(0, DELETED_KEYS_SHOWN - deletedKeys.length).map(({ key }) => key));
+  };
+  const ageSeconds = (Date.now() - statSync(newestPath).mtimeMs) / 1000;
+  const changes = makeChanges(wanted, { applier, rows, ageSeconds });
+
+  const { revision } = keys;
+  const earlier = originOf(schema, revisionBefore)?.changes ?? [];
+  const origin = encodeOrigin(
+    { command: 'edit', changes: [...earlier, ...changes] },
+    { ...schema, revision },
+  );
+  rows.put('meta', Buffer.from(ORIGIN_KEY), origin);
+  const keepsDeleted = revision > Math.max(revisionBefore, keys.compactRevision);
+  return {
+    changes,
+    deletedKeys,
+    deletedCount,
+    notes: keepsDeleted ? [...notes, HISTORY_NOTE] : notes,
+    appliedIndex: applier.consistentIndex,
+    revision,
+  };
+}
+
+interface WriteJob {
+  original: Original;
+  source: RowSource;
+  sizeBytes: number;
+  pacer: Pacer;
+}
+
+async function write(
+  { original, source, sizeBytes, pacer }: WriteJob,
+  staged: StagedFile,
+  context: Context,
+): Promise<void> {
+  const freeBytes = freeSpace(dirname(staged.path));
+  if (freeBytes < sizeBytes) {
+    const sizes = `${humanizeBytes(sizeBytes)} are needed, and ${humanizeBytes(freeBytes)} are free`;
+    throw new RefusedError('restore.space', `cannot write ${staged.path}: ${sizes}`, {
+      hint: 'write to another disk',
+    });
+  }
+  await rewrite(source, undefined, boltTarget(staged.file, { hasTrailer: true }), pacer);
+  staged.seal();
+  await assertBackupUndamaged(staged.temporary, context);
+  original.assertUnchanged();
 }

@@ -51,31 +51,43 @@ async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {
     });
   }
   const log = await readSegments(segments, undefined, pacer);
-  const snap = newestSnap(join(memberDir, SNAP_DIRECTORY), log, context);
+  const wal = { ...log, commit: log.state.commit };
+  const { snapIndex, ...report } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context);
+  // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.
+  if (snapIndex !== undefined) chooseSegments(segments, snapIndex, walDir);
+  return report;
+}
+
+type WalSummary = Pick<MemberLog, 'records' | 'cluster'> & { commit: number };
+
+/** Like `checkV2Store`, for a WAL that was already read. */
+export function findV2Data(
+  snapDir: string,
+  wal: WalSummary,
+  context: Context,
+): V2StoreReport & { snapIndex: number | undefined } {
+  const snap = newestSnap(snapDir, wal, context);
   if (snap && !snap.store) {
     throw new ToolError(
       'snap.malformed',
       `failed to recover v2store from snapshot: ${snap.name} does not decode`,
     );
   }
-  // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.
-  if (snap) chooseSegments(segments, snap.index, walDir);
-  const requests = log.cluster.customIndexes.filter((index) => index > (snap?.index ?? 0));
+  const requests = wal.cluster.customIndexes.filter((index) => index > (snap?.index ?? 0));
   return {
     snap: snap?.name,
+    snapIndex: snap?.index,
     storePaths: snap?.store?.customPaths ?? [],
     requestCount: requests.length,
-    firstRequest: requests.length > 0 ? log.cluster.firstCustom : undefined,
+    firstRequest: requests.length > 0 ? wal.cluster.firstCustom : undefined,
   };
 }
 
 /** Returns the snapshot that a server starts from: the newest one with a committed record in the WAL. */
-function newestSnap(snapDir: string, { records, state }: MemberLog, { log }: Context): Snap | undefined {
+function newestSnap(snapDir: string, { records, commit }: WalSummary, { log }: Context): Snap | undefined {
   const isRecorded = (name: string): boolean => {
     const snap = parseSnapName(name);
-    return records.some(
-      ({ index, term }) => index === snap?.index && term === snap.term && index <= state.commit,
-    );
+    return records.some(({ index, term }) => index === snap?.index && term === snap.term && index <= commit);
   };
   for (const name of listSnapDir(snapDir).filter(isRecorded)) {
     const [snap] = readSnaps([join(snapDir, name)], log);

@@ -38,8 +38,6 @@ export interface RecoveryBase {
 /** A base before it is checked. */
 export interface BaseCandidate extends Pick<RecoveryBase, 'revision' | 'compactRevision'> {
   point: AppliedPoint;
-  /** Revision of the last offline edit that the state includes, or 0. */
-  editedRevision: number;
   /** Returns undefined if the state is damaged, or disagrees with another input. */
   open(): Promise<RecoveryBase | undefined>;
 }
@@ -70,7 +68,7 @@ export function listCandidates(survivors: Survivors): BaseCandidate[] {
     const rows = new BoltView(emptyDatabase(wals[0]!.path, version).source);
     const state = { point: { index: 0, term: undefined }, revision: 1, compactRevision: -1 };
     const base: RecoveryBase = { ...state, kind: 'empty database', path: wals[0]!.path, rows, losses: [] };
-    candidates.push({ ...state, editedRevision: 0, open: () => Promise.resolve(base) });
+    candidates.push({ ...state, open: () => Promise.resolve(base) });
   }
   return candidates;
 }
@@ -88,7 +86,7 @@ function candidateOf(database: SurvivingDatabase, tree: StateTree, survivors: Su
     const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
     return isRestoredFrom ? asRestored(base) : base;
   };
-  return { ...state, editedRevision: schema.edited?.revision ?? 0, open: once(open) };
+  return { ...state, open: once(open) };
 }
 
 function once<T>(run: () => Promise<T>): () => Promise<T> {
@@ -244,7 +242,7 @@ export function findForeignWal({
     const memberTree = databases.find((other) => other.member && other.live)?.live;
     const isNewer = memberTree?.isOpenEnded === false && live.revision > memberTree.revision;
     // A restore starts the indexes again, and it can keep the member ids.
-    const isRenumbered = isNewer && !schema.edited && live.index! < (memberTree.index ?? 0);
+    const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
     if (!member && isRenumbered) return differentHistories(name, wals[0]!.path);
     const mayPrecedeRestore = memberTree ? !isNewer && wal.whyIncomplete !== undefined : wal.isRestored;
     const isExcused = !member && (isNewcomer || mayPrecedeRestore);

@@ -11,7 +11,7 @@ import { CorruptError, ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
-import type { SchemaState } from '../../store/schema/state.ts';
+import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { RecordOrigin } from './found-record.ts';
 import type { SurvivingWal } from './merged-wal.ts';
 import { findMisplacedMeta, guessPageSize, ignoreDamage, scanRoots } from './page-scan.ts';
@@ -42,8 +42,8 @@ export class SurvivingDatabase {
   damage: ToolError | undefined;
   /** Offset to which a lost meta page was written, possibly into a value. It is set by {@link check}. */
   misplacedMeta: number | undefined;
-  /** The last offline edit, which the WAL does not hold. */
-  edited: SchemaState['edited'];
+  /** Set if `edit` wrote the file. */
+  edit: Origin | undefined;
   /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
   isSuspect = false;
   #liveLeaves: TreeLeaves | undefined;
@@ -92,7 +92,8 @@ export class SurvivingDatabase {
     const [newest] = tree
       ? [tree]
       : await scanRoots({ source: this.lenient, pageSize: this.pageSize, pacer });
-    this.edited = newest?.schema.edited;
+    const origin = newest && originOf(newest.schema, tree?.isOpenEnded === false ? tree.revision : undefined);
+    if (origin?.command === 'edit') this.edit = origin;
   }
 
   get pageSize(): number {

@@ -150,7 +150,6 @@ async function judgeDatabase(
   const relation = compareRevision(await state.rowsAt(revision), await reference.rowsAt(revision));
   if (relation === 'different') return 'differs';
   if ([...provenWals].some(({ wal }) => leadsTo(wal, state.landmarks, state))) return undefined;
-  // A backup that was edited offline equals the cluster up to the edit, which no WAL holds.
   if (!member && provenWals.size > 0 && damage?.code.startsWith('agreement.')) return 'differs';
   if (relation === 'same') return undefined;
   const isOnlySource = ({ origin, holders }: FoundRecord): boolean =>

@@ -20,6 +20,7 @@ import {
   type Survivors,
 } from './bases.ts';
 import type { SurvivingDatabase } from './database.ts';
+import type { Loss } from './losses.ts';
 import { MergedWal } from './merged-wal.ts';
 import { hasRejectedTxns } from './rejected-txns.ts';
 import type { Remains } from './remains.ts';
@@ -53,7 +54,8 @@ export interface Attempt extends Advanced {
   salvaged?: Salvaged;
 }
 
-type Planning = Survivors & Omit<AdvanceJob, 'goal'> & { candidates: BaseCandidate[] };
+type Planning = Survivors &
+  Omit<AdvanceJob, 'goal'> & { candidates: BaseCandidate[]; inputLosses: readonly Loss[] };
 
 const EVERYTHING: Goal = { revision: Infinity, index: Infinity };
 
@@ -89,7 +91,7 @@ export async function planRecovery(
 }
 
 function startPlanning(
-  { databases: found, wals, warnings }: Remains,
+  { databases: found, wals, warnings, losses: inputLosses }: Remains,
   options: RecoveryOptions,
   pacer: Pacer,
 ): Planning {
@@ -116,7 +118,7 @@ function startPlanning(
   const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
   const survivors = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepsTail = false } = options;
-  return { ...survivors, candidates: listCandidates(survivors), targetVersion, keepsTail };
+  return { ...survivors, candidates: listCandidates(survivors), targetVersion, keepsTail, inputLosses };
 }
 
 /** Finds a deletion or a time in the newest state, or else in the history that the WAL adds to an older state. */
@@ -182,13 +184,7 @@ async function bestAttempt(goal: Goal, planning: Planning): Promise<Attempt> {
 
 /** Advances the newest undamaged base that is not past the goal. Tries more bases only if they may get further. */
 async function fromUndamaged(job: Planning & AdvanceJob): Promise<Attempt | undefined> {
-  const { goal, wal } = job;
-  // The WAL does not hold an offline edit, so a base from before the edit leads only up to it.
-  const edits = job.databases.flatMap(({ edited }) => edited ?? []);
-  const applied = edits.filter(({ index, revision }) => index < goal.index && revision <= goal.revision);
-  const candidates = job.candidates.filter((one) =>
-    applied.every(({ revision }) => revision <= one.editedRevision),
-  );
+  const { goal, wal, candidates } = job;
   const later = candidates.filter((candidate) => isPastGoal(candidate, goal));
   let best: Advanced | undefined;
   for (const candidate of [...candidates.filter((one) => !later.includes(one)), ...later.reverse()]) {
@@ -234,8 +230,9 @@ async function fromSalvage(
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
 }
 
-function nothingLeft({ databases, wals }: Planning): CorruptError {
+function nothingLeft({ databases, wals, inputLosses }: Planning): CorruptError {
   const reasons = [
+    ...inputLosses.map(({ message }) => message),
     ...databases.map(
       ({ name, damage }) => `${name} holds no record${damage ? `, and ${damage.message}` : ''}`,
     ),

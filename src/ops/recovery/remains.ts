@@ -1,5 +1,6 @@
 /** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
 import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/bad-sectors.ts';
 import { isFile, isThere, listNames } from '../../bytes/directory.ts';
 import { plural } from '../../bytes/humanize.ts';
@@ -18,7 +19,7 @@ import { parseSegmentName } from '../../format/wal/name.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import type { EffectiveWal } from '../../store/effective-wal.ts';
-import { BEFORE_EDIT_SUFFIX } from '../../store/start.ts';
+import type { Origin } from '../../store/schema/origin.ts';
 import { assertStopped, runningMember } from '../stopped.ts';
 import { SurvivingDatabase } from './database.ts';
 import type { Loss } from './losses.ts';
@@ -37,7 +38,7 @@ export class Remains implements Disposable {
   snapshotIndex = 0;
   /** Damage that was found, for the operator. */
   readonly warnings: string[] = [];
-  /** Damage of archives, which may have hidden or changed any file. */
+  /** Inputs that were set aside, and damage of archives, which may have hidden or changed any file. */
   readonly losses: Loss[] = [];
   readonly #fingerprints: Array<{ name: string; isUnchanged: () => boolean }> = [];
 
@@ -50,6 +51,7 @@ export class Remains implements Disposable {
         await remains.#add(input, pacer);
       assertOneCluster(remains.wals);
       assertOneLog(remains.wals);
+      remains.#setAsideEdited();
       return remains;
     } catch (error) {
       remains[Symbol.dispose]();
@@ -75,6 +77,26 @@ export class Remains implements Disposable {
 
   [Symbol.dispose](): void {
     for (const database of this.databases) database.close();
+  }
+
+  /**
+   * Drops each edited backup that another input may continue without the edit. The edit started a new history, so no
+   * entry or record of the old one must be added to it.
+   */
+  #setAsideEdited(): void {
+    const edited = this.databases.filter(({ edit, member }) => edit && !member?.wal?.wal.isRestored);
+    const databases = this.databases.filter((one) => !edited.includes(one));
+    for (const database of edited) {
+      const { name, edit } = database;
+      if (!hasOldHistory(edit!, { databases, wals: this.wals })) continue;
+      this.databases.splice(this.databases.indexOf(database), 1);
+      database.close();
+      const message = `${name} was edited and starts another history, so it is not used; restore it on its own to keep the edit`;
+      this.losses.push({ kind: 'history', message });
+    }
+    const [first, ...others] = edited.filter((one) => this.databases.includes(one));
+    const other = others.find(({ edit }) => !isDeepStrictEqual(edit, first!.edit));
+    if (other) throw differentHistories(first!.name, other.name);
   }
 
   async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
@@ -110,12 +132,6 @@ export class Remains implements Disposable {
     if (database === undefined) this.warnings.push(`${name} has no database`);
     else this.databases.push(await SurvivingDatabase.open(database, member, pacer));
     const snapDir = join(memberDir, 'snap');
-    const own = this.databases.find((one) => one.member === member);
-    if (isThere(join(snapDir, `db${BEFORE_EDIT_SUFFIX}`)) && own?.live?.index === undefined && !own?.edited)
-      this.losses.push({
-        kind: 'values',
-        message: `${name} was edited offline, and the WAL lacks that edit, so it and later writes may be undone`,
-      });
     for (const file of listNames(snapDir)) {
       this.snapshotIndex = Math.max(this.snapshotIndex, parseSnapName(file)?.index ?? 0);
       if (RECEIVED_DATABASE.test(file))
@@ -152,6 +168,25 @@ export class Remains implements Disposable {
     this.wals.push({ path, wal, endLoss });
     return this.wals.at(-1)!;
   }
+}
+
+/** Returns false only if every input is of a cluster with other member ids, as after a restore of the edited backup. */
+function hasOldHistory(
+  { members, consistentIndex }: Origin,
+  { databases, wals }: Pick<Remains, 'databases' | 'wals'>,
+): boolean {
+  const isOld = (id: bigint | undefined): boolean => id === undefined || members.includes(formatId(id));
+  const hasOldWal = wals.some(({ wal }) => {
+    // A member that joined the old cluster after the edited state has a new id too.
+    const mayHaveJoined = !wal.isRestored && wal.firstIndex <= consistentIndex + 1;
+    return mayHaveJoined || isOld(wal.reader.metadata?.nodeId);
+  });
+  const hasOldDatabase = databases.some(({ live, member }) => {
+    const { members: current = [], removedMembers = [] } = live?.schema ?? {};
+    if (current.length === 0) return member?.wal === undefined;
+    return [...current.map(({ id }) => id), ...removedMembers].some(isOld);
+  });
+  return hasOldWal || hasOldDatabase;
 }
 
 /** Returns the reason why entries may be missing at the end. A crash leaves zeros in a preallocated segment. */

@@ -9,9 +9,8 @@ import { Pacer } from '../../bytes/pacer.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/staging.ts';
 import { withFileCause } from '../../check/file-cause.ts';
 import { recognise } from '../../check/kind.ts';
-import { CorruptError, ToolError, UsageError } from '../../errors.ts';
+import { CorruptError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
-import type { Member } from '../../format/proto/member-json.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
 import type { Version } from '../../store/schema/buckets.ts';
@@ -20,15 +19,17 @@ import type { Context } from '../context.ts';
 import { assertOutside } from '../output-path.ts';
 import { openRemnant } from '../recovery/open-remnant.ts';
 import { describeLosses, describeRecovery } from '../recovery/summary.ts';
-import { type Bump, planBump } from './restore/bump.ts';
+import { type Bump, hasKubernetesData, planBump } from './restore/bump.ts';
 import {
-  DEFAULT_CLUSTER,
-  DEFAULT_NAME,
-  DEFAULT_PEER_URLS,
-  DEFAULT_TOKEN,
-  planCluster,
-  type RestoredCluster,
-} from '../../store/cluster-plan.ts';
+  hasOwnDefaults,
+  initialClusterOf,
+  isWholeCluster,
+  type Local,
+  type NewCluster,
+  type NewClusterOptions,
+  planNewCluster,
+  requestedBump,
+} from './restore/cluster.ts';
 import {
   copyFile,
   type DatabaseJob,
@@ -54,8 +55,6 @@ import {
   assertSpace,
   assertWritable,
   firstTargetOf,
-  type MemberTarget,
-  type RestoreTarget,
   snapDirOf,
   spaceNeeds,
   walDirOf,
@@ -65,44 +64,31 @@ import { logChanges, logPaths } from './restore/upstream-log.ts';
 export type { RestoreReport } from './restore/report.ts';
 export { assertSpace, type RestoreTarget } from './restore/target.ts';
 
-export interface RestoreOptions extends DirectoryOptions {
-  target: RestoreTarget;
-  /** Members of the new cluster, in the form `name=url,name=url,…`. */
-  initialCluster?: string | undefined;
-  token?: string | undefined;
-  /** Names of members that do not vote. */
-  learners?: readonly string[];
+export interface RestoreOptions extends DirectoryOptions, NewClusterOptions {
   isHashCheckSkipped?: boolean;
   layout?: PageLayout;
-  /** Amount to raise the revision by. `auto` requires `oldDataDir`. */
-  bump?: number | 'auto';
-  /** A surviving data directory of the old cluster. */
-  oldDataDir?: string | undefined;
   /** Owner of the created files. */
   owner?: Owner | undefined;
   /** Accepted for compatibility and only logged. etcdkit does not use mmap. */
   initialMemoryMapSizeBytes?: number | undefined;
-  /** Resolves a host name in a peer URL. Defaults to the system resolver. */
-  resolve?: (host: string) => Promise<string>;
 }
 
-/** A member that this run creates a directory for. */
-interface Local {
-  member: Member;
-  target: MemberTarget;
-}
-
-interface Start {
+/** The backup to restore. `original` is the input from which it was recovered, if that can hold later revisions. */
+interface BackupFile {
   path: string;
-  cluster: RestoredCluster;
-  locals: Local[];
+  original?: OpenedInput | undefined;
+}
+
+interface Start extends BackupFile, NewCluster {
   database: Database;
   digest: DigestCheck;
+  facts: SnapshotFacts;
 }
 
 /** All decisions, made before anything is written. */
 interface Plan extends Start {
-  facts: SnapshotFacts;
+  /** Whether the backup holds Kubernetes data, if the default of the bump depended on that. */
+  isKubernetes: boolean;
   targetVersion: Version;
   bump: Bump | undefined;
   edits: EditPlan;
@@ -125,6 +111,7 @@ export async function restoreSnapshot(
 export async function restoreOpened(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
   const { path, context } = input;
   assertOptionsApply(path, options);
+  requestedBump(options);
   const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
   if (!isLenient) input.assertSound();
   for (const { message } of input.damage) context.log.warn({ path }, message);
@@ -135,7 +122,7 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   try {
     // A LevelDB has no SHA-256, but the checksum of each row has been verified.
     return await restoreBackup(
-      path,
+      { path },
       input.level ? { ...options, isHashCheckSkipped: true } : options,
       context,
     );
@@ -155,35 +142,44 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   const member = input.isUnpacked || !isDirectory(input.path) ? undefined : input.path;
   const owner =
     options.owner ?? ('allMembers' in target ? undefined : ownerOfHeir(member, firstTarget.dataDir));
-  const report = await restoreBackup(recovered.output, { ...options, owner }, input.context);
+  const original = options.until || isDirectory(input.path) ? input : undefined;
+  const report = await restoreBackup(
+    { path: recovered.output, original },
+    { ...options, owner },
+    input.context,
+  );
   const notes = [...describeRecovery(recovered.report), ...report.notes];
   const warnings = [...recovered.report.warnings, ...describeLosses(recovered.report), ...report.warnings];
   return { ...report, path: input.name, digest: 'recovered', notes, warnings };
 }
 
 async function restoreBackup(
-  path: string,
+  backup: BackupFile,
   options: RestoreOptions,
   context: Context,
 ): Promise<RestoreReport> {
   const began = performance.now();
-  const cluster = await planTargetCluster(options);
-  const locals = localsOf(cluster, options.target);
-  for (const { target } of locals) {
-    for (const leftover of assertFree(target)) {
-      context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
-    }
-  }
-  logPaths('restoring snapshot', path, locals, options, context);
+  const { path } = backup;
+  // Like etcdutl, check the flags and the target before the input, unless the input has to name the members.
+  const needsMembers = 'allMembers' in options.target && options.initialCluster === undefined;
+  const given = needsMembers ? undefined : await planTargets(path, options, context);
   const digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
   try {
     const database = openDatabase(path);
     try {
-      const plan = await makePlan({ path, cluster, locals, database, digest }, options, context);
+      const facts = readFacts(database, { isQuick: options.layout === 'quick' });
+      const planned =
+        given ??
+        (await planTargets(
+          path,
+          { ...options, initialCluster: initialClusterOf(facts.state, options) },
+          context,
+        ));
+      const plan = await makePlan({ ...backup, ...planned, database, digest, facts }, options, context);
       const result = options.isDryRun
         ? await rehearsePlan(plan, context)
         : await build(plan, options, context);
-      if (!options.isDryRun) logPaths('restored snapshot', path, locals, options, context);
+      if (!options.isDryRun) logPaths('restored snapshot', path, plan.locals, options, context);
       return reportOf(plan, result, options, began);
     } finally {
       database.close();
@@ -195,56 +191,32 @@ async function restoreBackup(
   }
 }
 
-function planTargetCluster(options: RestoreOptions): Promise<RestoredCluster> {
-  const { target } = options;
-  const local =
-    'allMembers' in target
-      ? undefined
-      : { name: target.name ?? DEFAULT_NAME, peerUrls: target.peerUrls ?? DEFAULT_PEER_URLS };
-  return planCluster({
-    initialCluster: options.initialCluster ?? DEFAULT_CLUSTER,
-    token: options.token ?? DEFAULT_TOKEN,
-    local,
-    learners: options.learners ?? [],
-    resolve: options.resolve,
-  });
-}
-
-function localsOf({ locals }: RestoredCluster, target: RestoreTarget): Local[] {
-  if (!('allMembers' in target)) {
-    const member = locals[0]!;
-    return [
-      {
-        member,
-        target: { dataDir: target.dataDir || `${member.name}.etcd`, walDir: target.walDir || undefined },
-      },
-    ];
-  }
-  return locals.map((member) => {
-    if (/[/\\]/.test(member.name) || member.name.startsWith('.')) {
-      throw new UsageError(
-        'usage',
-        `member ${JSON.stringify(member.name)} cannot give its name to a directory: restore each member on its own`,
-      );
+/** Plans the new cluster, and throws unless the directories of its members are free. */
+async function planTargets(path: string, options: RestoreOptions, context: Context): Promise<NewCluster> {
+  const planned = await planNewCluster(options);
+  for (const { target } of planned.locals) {
+    for (const leftover of assertFree(target)) {
+      context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
     }
-    return { member, target: { dataDir: join(target.allMembers, `${member.name}.etcd`), walDir: undefined } };
-  });
+  }
+  logPaths('restoring snapshot', path, planned.locals, options, context);
+  return planned;
 }
 
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
-  const { database, cluster } = start;
-  const layout = options.layout ?? 'packed';
-  const facts = readFacts(database, { isQuick: layout === 'quick' });
-  const targetVersion = options.targetVersion ?? facts.version;
-  const bump = await planBump(
-    options.bump ?? 0,
-    { revision: facts.revision, oldDataDir: options.oldDataDir },
-    context,
-  );
+  const { database, cluster, facts, original } = start;
+  const { layout = 'packed', targetVersion = facts.version, oldDataDirs } = options;
+  const requested = requestedBump(options);
+  const isKubernetes =
+    requested === undefined &&
+    hasOwnDefaults(options) &&
+    (await hasKubernetesData(database.source, new Pacer({ signal: context.signal })));
+  const amount = requested ?? (isKubernetes ? 'auto' : 0);
+  const bump = await planBump(amount, { revision: facts.revision, original, oldDataDirs }, context);
   const edits = planEdits(cluster, facts, { target: targetVersion, bump });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const job: DatabaseJob = { database, facts, edits: edits.edits, layout, pacer };
-  return { ...start, facts, targetVersion, bump, edits, job, pacer };
+  return { ...start, isKubernetes, targetVersion, bump, edits, job, pacer };
 }
 
 /** Runs all checks without writing. */
@@ -309,6 +281,7 @@ function stageMember(
 
 function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, began: number): RestoreReport {
   const { path, locals, facts, cluster, job, digest, targetVersion, bump } = plan;
+  const isOneOfSeveral = !options.isCompatible && !isWholeCluster(options);
   return makeReport({
     path,
     isDryRun: options.isDryRun ?? false,
@@ -319,8 +292,15 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
       return { id, name, peerUrls, isLearner, ...paths };
     }),
     snapshot: facts,
-    token: options.token ?? DEFAULT_TOKEN,
-    isForOtherHosts: 'allMembers' in options.target,
+    token: plan.token,
+    choices: {
+      isAllMembers: 'allMembers' in options.target,
+      isTokenRandom: options.token === undefined && hasOwnDefaults(options),
+      isKubernetes: plan.isKubernetes,
+      lacksToken: isOneOfSeveral && options.token === undefined,
+      lacksBump: isOneOfSeveral && options.bump === undefined,
+      isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && isDirectory(plan.original.path),
+    },
     targetVersion,
     clusterVersion: plan.edits.clusterVersion,
     bump,
@@ -339,9 +319,10 @@ interface Explained {
   signal: AbortSignal | undefined;
 }
 
-/** Replaces a `CorruptError` with its likely cause, if the file has changed or its SHA-256 does not match. */
+/** Replaces an error about the content with its likely cause, if the file has changed or its SHA-256 does not match. */
 async function explain(error: unknown, { path, digest, signal }: Explained): Promise<unknown> {
-  if (!(error instanceof CorruptError)) return error;
+  const isAboutMembers = error instanceof ToolError && error.code === 'restore.membership';
+  if (!(error instanceof CorruptError) && !isAboutMembers) return error;
   try {
     digest.assertUnchanged();
     await digest.assertGood(signal);

@@ -32,12 +32,6 @@ export const META_FIELDS = {
 } as const satisfies Record<string, Version>;
 export type MetaField = keyof typeof META_FIELDS;
 
-/**
- * The one field of bucket `meta` that is ours. `edit` writes the consistent index and the revision there, because no
- * WAL entry explains its changes. etcd ignores the field, and a restore removes it.
- */
-export const EDIT_MARK = 'etcdkit.edited';
-
 /** Fields of bucket `cluster`. */
 export const CLUSTER_VERSION = 'clusterVersion';
 export const DOWNGRADE = 'downgrade';

@@ -13,11 +13,11 @@ import {
   type BucketName,
   CLUSTER_VERSION,
   DOWNGRADE,
-  EDIT_MARK,
   knownVersion,
   type META_FIELDS,
   type Version,
 } from './buckets.ts';
+import { decodeOrigin, type Origin, ORIGIN_KEY } from './origin.ts';
 import { indexOf, placeOf, type Row } from './rows.ts';
 
 export interface Downgrade {
@@ -36,8 +36,8 @@ export interface SchemaState {
   /** The cluster version as stored. etcd treats this value as authoritative since 3.6. */
   clusterVersion: string | undefined;
   downgrade: Downgrade | undefined;
-  /** Position of the last offline edit, if there was one. */
-  edited?: { index: number; revision: number };
+  /** The origin record as stored. It may be void; see `originOf`. */
+  storedOrigin?: Origin;
   members: Member[];
   removedMembers: bigint[];
   alarms: AlarmMember[];
@@ -53,12 +53,9 @@ export type SchemaRows = ReadonlyMap<string, Row[]>;
 /** Decodes all rows. Malformed rows are reported to `report`. If `report` is omitted, a malformed row throws. */
 export function decodeSchema(rows: SchemaRows, options: { file: string; report?: FindingSink }): SchemaState {
   const reader = new SchemaReader(rows, options.file, options.report);
-  const edited = reader.cell('meta', EDIT_MARK, 'schema.meta', (value) => ({
-    index: indexOf(value.subarray(0, 8), EDIT_MARK),
-    revision: indexOf(value.subarray(8), EDIT_MARK),
-  }));
+  const storedOrigin = reader.cell('meta', ORIGIN_KEY, 'schema.meta', decodeOrigin);
   return {
-    ...(edited && { edited }),
+    ...(storedOrigin && { storedOrigin }),
     consistentIndex: reader.metaIndex('consistent_index'),
     term: reader.metaIndex('term'),
     confState: reader.meta('confState', (value) => decodeConfState(value)),

@@ -15,16 +15,22 @@ import { compareSync } from 'bcryptjs';
 import { lockExclusive } from '../../../src/bytes/lock.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError } from '../../../src/errors.ts';
+import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
+import { v2Request } from '../../../src/format/proto/v2pb.ts';
+import { encodeSnapFile, formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit-changes.ts';
-import { editDatabase, type EditReport, type EditTarget } from '../../../src/ops/maintenance/edit.ts';
+import { editDatabase, type EditReport } from '../../../src/ops/maintenance/edit.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { put } from '../../store/apply/state-machine.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
-import { hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
+import { hastyDisk } from '../../support/faulty-disk.ts';
 import { fixture, restoredMemberDir, RESTORED, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo, copyFixture, copyMember, editRows, treeOf } from '../../support/member-copy.ts';
+import { versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
@@ -33,12 +39,12 @@ const SHRINK: EditChanges = { deletePrefixes: [Buffer.from('big'), Buffer.from('
 
 const databaseIn = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
 
+/** Without `output`, it makes a dry run. */
 function edit(
-  target: EditTarget,
+  { file, output }: { file: string; output?: string },
   changes: EditChanges,
-  { isDryRun = false, timeoutMs = 10_000 } = {},
 ): Promise<EditReport> {
-  return editDatabase(target, { changes, isDryRun, timeoutMs }, plainContext());
+  return editDatabase(file, { changes, output, isDryRun: output === undefined }, plainContext());
 }
 
 async function editFile(
@@ -56,16 +62,11 @@ function rowsIn(path: string, bucket: string): string[] {
   return [...readDatabaseRows(path).keys()].filter((name) => name.startsWith(`${bucket}/`));
 }
 
-async function assertGood(dataDir: string): Promise<void> {
-  const { verdict, findings } = await verify(dataDir);
-  assert.match(verdict, /^GOOD/, JSON.stringify(findings));
-}
-
 describe('edit of a backup', () => {
   for (const version of VERSIONS) {
     test(`writes the size and the hash that a dry run predicts for etcd ${version}`, async (t) => {
       const file = fixture(`snap/snap-${version}.db`);
-      const predicted = await edit({ file, output: undefined }, SHRINK, { isDryRun: true });
+      const predicted = await edit({ file }, SHRINK);
       const { output, sizeBytes, hashKv } = await editFile(t, SHRINK, file);
       assert.deepEqual([predicted.sizeBytes, predicted.hashKv], [sizeBytes, hashKv]);
       assert.equal(statSync(output).size, sizeBytes);
@@ -98,7 +99,9 @@ describe('edit of a backup', () => {
     const { deletePrefixes = [] } = SHRINK;
     const [kept, dropped] = [await editFile(t, { deletePrefixes }), await editFile(t, SHRINK)];
     assert.deepEqual(
-      [kept, dropped].map(({ output }) => readFileSync(output).includes('big')),
+      [kept, dropped].map(({ output }) =>
+        versionsIn(readFileSync(output)).some(({ key, value }) => key === 'big' && value),
+      ),
       [true, false],
     );
     assert.deepEqual([kept.notes.length, dropped.notes.length], [1, 0]);
@@ -131,7 +134,7 @@ describe('edit of a backup', () => {
   test('writes nothing if a later change is rejected', async (t) => {
     const output = join(scratch(t), 'out.db');
     const rejected: EditChanges[] = [
-      { removeMembers: [1n] },
+      { revokeLeases: [1n] },
       { password: { user: 'unknown', password: 'new' } },
       { password: { user: 'root', password: 'x'.repeat(73) } },
     ];
@@ -142,18 +145,26 @@ describe('edit of a backup', () => {
     assert.deepEqual(readdirSync(dirname(output)), []);
   });
 
-  test('does not remove the last voter, even if a learner remains', async (t) => {
-    const folder = scratch(t);
-    const cluster = { initialCluster: 'm1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380', learners: ['m2'] };
-    const target = { allMembers: folder };
-    const { members } = await restoreSnapshot(
-      BACKUP,
-      { ...cluster, target },
-      plainContext({ disk: hastyDisk() }),
-    );
-    const voter = members.find(({ name }) => name === 'm1')!;
-    const file = databaseIn(voter.dataDir!);
-    await assert.rejects(editFile(t, { removeMembers: [voter.id] }, file), /it is the last voter/);
+  test('deletes one key, and not those that begin with it', async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(put('db', '1'), put('db-new', '1'), put('web/a', '1'));
+    const file = await member.directory();
+    const deleting = (...keys: string[]): Promise<EditReport> =>
+      edit({ file }, { deleteKeys: keys.map((key) => Buffer.from(key)) });
+    const { deletedKeys, changes } = await deleting('db', 'none');
+    assert.deepEqual([deletedKeys, changes[1]], [['db'], 'the key "none" does not exist']);
+    await assert.rejects(deleting('web/'), { code: 'edit.rejected', hint: /--delete-prefix/ });
+  });
+
+  test('records its changes until a restore', async (t) => {
+    const first = await editFile(t, { compact: 15 });
+    const second = await editFile(t, { disarm: true }, first.output);
+    const changes = [...first.changes, ...second.changes];
+    assert.deepEqual((await verify(second.output)).origin?.changes, changes);
+    const target = { dataDir: join(scratch(t), 'data') };
+    const { origin } = await restoreSnapshot(second.output, { target }, plainContext({ disk: hastyDisk() }));
+    assert.deepEqual(origin?.changes, changes);
+    assert.ok(!readFileSync(databaseIn(target.dataDir)).includes('etcdkit.origin'));
   });
 
   test('writes nothing if the result would be damaged', async (t) => {
@@ -178,81 +189,70 @@ describe('edit of a backup', () => {
 
 describe('edit of a data directory', () => {
   for (const version of VERSIONS) {
-    test(`replaces the database of etcd ${version} and keeps the old one`, async (t) => {
-      const dataDir = copyFixture(scratch(t), version);
-      const [tree, old] = [treeOf(dataDir), readFileSync(databaseIn(dataDir))];
-      const changes = { ...SHRINK, revokeLeases: ['expired' as const] };
-      const predicted = await edit({ dataDir }, changes, { isDryRun: true });
-      assert.deepEqual(treeOf(dataDir), tree);
-      const { before, hashKv } = await edit({ dataDir }, changes);
-      assert.equal(before, `${databaseIn(dataDir)}.before-edit`);
-      assert.ok(readFileSync(before).equals(old));
-      assert.deepEqual([statSync(databaseIn(dataDir)).size, hashKv], [predicted.sizeBytes, predicted.hashKv]);
-      assert.equal((await hashKV(dataDir, { revision: 0 }, plainContext())).hash, hashKv);
-      await assertGood(dataDir);
+    test(`writes a backup of etcd ${version}, and leaves the directory unchanged`, async (t) => {
+      const [file, output] = [copyFixture(scratch(t), version), join(scratch(t), 'out.db')];
+      const tree = treeOf(file);
+      const { hashKv } = await edit({ file, output }, { ...SHRINK, revokeLeases: ['expired'] });
+      assert.deepEqual(treeOf(file), tree);
+      assert.equal((await hashKV(output, { revision: 0 }, plainContext())).hash, hashKv);
+      const { kind, damageCount, origin } = await verify(output);
+      assert.deepEqual([kind, damageCount, origin?.command], ['backup', 0, 'edit']);
     });
   }
 
-  test('applies the WAL before the changes', async (t) => {
-    const dataDir = copyMember(scratch(t), unpacked('tail/tail-before-3.6.tar.gz', 'tail-3.6/member'));
-    const { hash } = await hashKV(dataDir, { revision: 0 }, plainContext());
-    const { hashKv, notes } = await edit({ dataDir }, { disarm: true });
+  test('applies the WAL before the changes', async () => {
+    const file = unpacked('tail/tail-before-3.6.tar.gz', 'tail-3.6');
+    const { hash } = await hashKV(file, { revision: 0 }, plainContext());
+    const { hashKv, notes } = await edit({ file }, { disarm: true });
     assert.equal(hashKv, hash);
     assert.deepEqual(notes, ['entries 19 to 61 of the WAL were applied to the database']);
-    await assertGood(dataDir);
+  });
+
+  test('applies the entries of one member of three that are not known to be committed', async (t) => {
+    const file = copyMember(scratch(t), restoredMemberDir(RESTORED[2]));
+    const { revision } = await edit({ file }, { disarm: true });
+    const data = internalRaftRequest.encode({ header: { id: 1n }, ...put('last', 'v') });
+    appendTo(file, (writer) => writer.entry({ type: 0, term: 1, index: 4, data }));
+    const report = await edit({ file }, { disarm: true });
+    assert.deepEqual([report.appliedIndex, report.revision], [4, revision + 1]);
   });
 
   test('clears an alarm that the WAL has raised', async (t) => {
-    const member = unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz', 'mi/member');
-    const dataDir = copyMember(scratch(t), member);
-    await edit({ dataDir }, { disarm: true });
-    assert.deepEqual(rowsIn(databaseIn(dataDir), 'alarm'), []);
-    await assertGood(dataDir);
-  });
-
-  test('removes another member, but not its own', async (t) => {
-    const dataDir = copyMember(scratch(t), restoredMemberDir(RESTORED[2]));
-    const self = BigInt(`0x${String((await verify(dataDir)).facts['memberId'])}`);
-    const ids = rowsIn(databaseIn(dataDir), 'members').map((name) => BigInt(name.replace('members/', '0x')));
-    await assert.rejects(edit({ dataDir }, { removeMembers: [self] }), /its own data directory/);
-    const { notes } = await edit({ dataDir }, { removeMembers: [ids.find((id) => id !== self)!] });
-    assert.match(notes.join('\n'), /has 2 members[^]*removal at entry 4 of term 2/);
-    assert.equal(rowsIn(databaseIn(dataDir), 'members_removed').length, 1);
-    await assertGood(dataDir);
+    const file = unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz', 'mi');
+    const output = join(scratch(t), 'out.db');
+    await edit({ file, output }, { disarm: true });
+    assert.deepEqual(rowsIn(output, 'alarm'), []);
   });
 
   test('rejects a member whose WAL has lost committed entries', async (t) => {
-    const dataDir = copyFixture(scratch(t), '3.6');
-    appendTo(dataDir, (writer) => writer.state({ term: 2, vote: 0n, commit: 34 }));
-    const tree = treeOf(dataDir);
-    await assert.rejects(edit({ dataDir }, SHRINK), { code: 'log.start', message: /entries are lost/ });
-    assert.deepEqual(treeOf(dataDir), tree);
+    const file = copyFixture(scratch(t), '3.6');
+    appendTo(file, (writer) => writer.state({ term: 2, vote: 0n, commit: 34 }));
+    await assert.rejects(edit({ file }, SHRINK), { code: 'log.start', message: /entries are lost/ });
   });
 
-  test('changes nothing if the disk loses the entry that removes a member', async (t) => {
-    const dataDir = copyMember(scratch(t), unpacked('restore/restored-3node-by-3.6.tar.gz', 'r3.6/member'));
-    const tree = treeOf(dataDir);
-    let appended: string | undefined;
-    const disk = watchedDisk((call, run) => {
-      if (call.operation === 'openForUpdate') appended ??= call.path;
-      return call.operation === 'write' && call.path === appended ? (undefined as never) : run();
-    });
-    const options = { changes: { removeMembers: [0xa558a9a88b05001bn] }, timeoutMs: 10_000 };
-    await assert.rejects(editDatabase({ dataDir }, options, plainContext({ disk })), {
-      code: 'migrate.failed',
-    });
-    assert.deepEqual(treeOf(dataDir), tree);
+  test('refuses a member with v2 keys in its WAL or its raft snapshot', async (t) => {
+    const [inWal, inSnap] = [copyFixture(scratch(t), '3.5'), copyFixture(scratch(t), '3.5')];
+    const data = v2Request.encode({ id: 1n, method: 'PUT', path: '/1/leader', val: 'x' }, { zeros: 'write' });
+    appendTo(inWal, (writer) => writer.entry({ type: 0, term: 2, index: 34, data }));
+    const node = (Path: string, Children: object | null): object => ({ Path, Value: '', Children });
+    const store = {
+      Root: node('/', { 1: node('/1', { leader: node('/1/leader', null) }) }),
+      CurrentIndex: 9,
+    };
+    const metadata = { index: 21, term: 2, confState: { voters: [1n] } };
+    const snap = encodeSnapFile({ data: Buffer.from(JSON.stringify(store)), metadata }, { zeros: 'write' });
+    writeFileSync(join(inSnap, 'member', 'snap', formatSnapName(metadata)), snap);
+    for (const file of [inWal, inSnap])
+      await assert.rejects(edit({ file }, SHRINK), { code: 'v2store.custom-content', message: /leader/ });
   });
 
-  test('changes nothing while the database is locked, or an older one is kept', async (t) => {
-    const dataDir = copyFixture(scratch(t), '3.6');
-    writeFileSync(`${databaseIn(dataDir)}.before-edit`, 'older');
-    const tree = treeOf(dataDir);
-    const lock = await lockExclusive(databaseIn(dataDir), { timeoutMs: 10_000 });
-    await assert
-      .rejects(edit({ dataDir }, SHRINK, { timeoutMs: 50 }), { code: 'lock.held' })
-      .finally(() => lock.release());
-    await assert.rejects(edit({ dataDir }, SHRINK), /db.before-edit exists/);
-    assert.deepEqual(treeOf(dataDir), tree);
+  test('refuses to work in place, inside the directory, or while etcd runs', async (t) => {
+    const file = copyFixture(scratch(t), '3.6');
+    const tree = treeOf(file);
+    await assert.rejects(editDatabase(file, { changes: SHRINK }, plainContext()), { code: 'edit.in-place' });
+    await assert.rejects(edit({ file, output: join(file, 'member', 'out.db') }, SHRINK), { code: 'usage' });
+    const lock = await lockExclusive(databaseIn(file), { timeoutMs: 10_000 });
+    await assert.rejects(edit({ file }, SHRINK), { code: 'lock.held' }).finally(() => lock.release());
+    assert.deepEqual(treeOf(file), tree);
   });
 });

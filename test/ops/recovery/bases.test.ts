@@ -1,17 +1,15 @@
 /** Inputs whose histories do not continue each other: files from both sides of a restore, and offline edits. */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/ops/context.ts';
-import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
 import { recover, type RecoverOptions, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { copyFixture } from '../../support/member-copy.ts';
-import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
@@ -52,28 +50,6 @@ test('does not apply the WAL of the old cluster to a backup of the restored one'
   await plan([dataDir], { output });
   await assert.rejects(plan([copyFixture(folder, '3.6'), output]), { code: 'agreement.cluster' });
   assert.equal((await plan([dataDir, BACKUP])).revision, 1019);
-});
-
-async function editedMember(t: TestContext): Promise<string> {
-  const dataDir = copyFixture(scratch(t), '3.6');
-  const changes = { deletePrefixes: [Buffer.from('key')] };
-  await editDatabase({ dataDir }, { changes, isDryRun: false, timeoutMs: 1000 }, plainContext());
-  return dataDir;
-}
-
-test('keeps an offline edit if both meta pages are destroyed', async (t) => {
-  const dataDir = await editedMember(t);
-  const expected = liveAt(versionsIn(readFileSync(databasePath(dataDir))));
-  writeFileSync(databasePath(dataDir), readFileSync(databasePath(dataDir)).fill(0, 0, 8192));
-  const output = join(scratch(t), 'rescued.db');
-  await plan([dataDir], { output });
-  assert.deepEqual(liveAt(versionsIn(readFileSync(output))), expected);
-});
-
-test('reports a lost offline edit', async (t) => {
-  const dataDir = await editedMember(t);
-  rmSync(databasePath(dataDir));
-  assert.match((await plan([dataDir])).losses[0]!.message, /was edited offline/);
 });
 
 test('applies a separate WAL to a database file', async (t) => {

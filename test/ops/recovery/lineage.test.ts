@@ -4,7 +4,6 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/ops/context.ts';
-import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
 import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
 import { filesIn } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
@@ -147,16 +146,6 @@ test('reports a backup of another history that fills a hole', async (t) => {
   const { page } = mapDatabase(database).records.find(({ main }) => main === 202)!;
   const damaged = fileOf(t, database.fill(0, page * 4096, (page + 1) * 4096));
   await assertDoubted(/differs/, damaged, await backupOf(t, await start('b', 30)));
-});
-
-test('does not undo the edit of a backup without a loss', async (t) => {
-  const member = await branch(t, 'a', 10);
-  const [file, output] = [await backupOf(t, member), join(scratch(t), 'edited.db')];
-  const changes = { deletePrefixes: [Buffer.from('k')] };
-  await editDatabase({ file, output }, { changes, isDryRun: false, timeoutMs: 1000 }, plainContext());
-  assert.equal((await plan(output, await member.directory())).isComplete, false);
-  member.apply(...puts(3));
-  await assertDoubted(/edited.db differs/, output, await walOf(member));
 });
 
 test('does not count a second copy of one WAL as a second member', async (t) => {

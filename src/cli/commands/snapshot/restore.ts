@@ -1,4 +1,5 @@
 /** The `snapshot restore` command. */
+import { argument, pathArgument } from '../../../bytes/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { RestoreOptions, RestoreTarget } from '../../../ops/snapshot/restore.ts';
 import { parseOwner } from '../../../ops/snapshot/restore/owner.ts';
@@ -23,9 +24,12 @@ const FLAGS = {
   name: { kind: 'text', text: 'Set the name of this member (default: default)' },
   'initial-cluster': {
     kind: 'text',
-    text: 'Set the members, name=url,… (default: default=http://localhost:2380)',
+    text: 'Set the members, name=url,… (default: with --all-members, those of the input)',
   },
-  'initial-cluster-token': { kind: 'text', text: 'Set the token of the new cluster (default: etcd-cluster)' },
+  'initial-cluster-token': {
+    kind: 'text',
+    text: 'Set the token (default: random; etcd-cluster for one member of several)',
+  },
   'initial-advertise-peer-urls': {
     kind: 'text',
     text: "Set this member's peer URLs (default: from --initial-cluster, except with --compat)",
@@ -41,15 +45,16 @@ const FLAGS = {
   'skip-hash-check': { kind: 'boolean', text: 'Accept a file whose SHA-256 is missing or wrong' },
   'bump-revision': {
     kind: 'text',
-    text: 'Raise the revision by this amount; auto derives it from --old-data-dir',
+    text: 'Raise the revision by this amount, or auto (default: auto for Kubernetes)',
   },
   'mark-compacted': {
     kind: 'boolean',
-    text: 'Mark the raised revision as compacted; required with --bump-revision',
+    text: 'Mark the raised revision as compacted; required with an amount',
   },
   'old-data-dir': {
-    kind: 'text',
-    text: 'Read the last revision from this data directory of the old cluster',
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Raise the revision above that of this old data directory; may be repeated',
   },
   'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged instead of packing them' },
   quick: SHARED_FLAGS.quick,
@@ -70,28 +75,29 @@ export const restore = defineCommand({
   name: 'snapshot restore',
   summary: 'Restore a backup to the data directory of a new cluster',
   detail:
-    'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. --target-version migrates the schema to another etcd version.',
+    'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl. Without --all-members, --name and --initial-cluster, the result is one member on localhost.',
   operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
   examples: [
-    ['snapshot restore backup.db --data-dir /var/lib/etcd', 'restore a single-member cluster'],
+    ['snapshot restore backup.db --all-members out', 'restore every member that the backup lists'],
     [
-      'snapshot restore /var/lib/etcd.lost --data-dir /var/lib/etcd',
+      'snapshot restore backup.db --all-members out --old-data-dir /var/lib/etcd',
+      'also raise the revision above that of the directory that is replaced',
+    ],
+    ['snapshot restore b.db --all-members out --initial-cluster "$CLUSTER"', 'restore to other members'],
+    [
+      'snapshot restore b.db --name a --initial-cluster "$CLUSTER" --initial-cluster-token "$NEW"',
+      'restore one member to a.etcd; repeat on each host with its own name',
+    ],
+    ['snapshot restore backup.db --data-dir new.etcd', 'restore one member on localhost'],
+    [
+      'snapshot restore /var/lib/etcd --all-members out --keep-tail',
       'restore from a surviving member after quorum loss',
     ],
     [
-      'snapshot restore b.db --all-members o --initial-cluster a=http://h1:2380,b=http://h2:2380',
-      'restore all members in one run',
-    ],
-    [
-      'snapshot restore b.db --name a --initial-cluster a=http://h1:2380,b=http://h2:2380',
-      'restore one member to a.etcd; repeat on each host with its own name',
-    ],
-    ['snapshot restore backup.db --dry-run', 'check the backup and show the result without writing'],
-    [
-      'snapshot restore b.db --bump-revision auto --mark-compacted --old-data-dir /var/lib/etcd',
-      'bump the revision so that no client sees a revision twice',
+      'snapshot restore backup.db --all-members out --dry-run',
+      'check the backup and show the result without writing',
     ],
   ],
   run,
@@ -116,7 +122,8 @@ async function run(call: RestoreCall): Promise<void> {
   assertSpace(report.space);
 }
 
-function readOptions({ flags, style }: RestoreCall): RestoreOptions {
+function readOptions(call: RestoreCall): RestoreOptions {
+  const { flags, style } = call;
   if (style.compat === '3.5' && flags['data-dir'] === undefined && flags['all-members'] === undefined) {
     throw new UsageError('usage', `snapshot restore needs ${flagText('data-dir')}`, {
       upstream: 'required flag(s) "data-dir" not set',
@@ -142,7 +149,10 @@ function readOptions({ flags, style }: RestoreCall): RestoreOptions {
     acceptsLoss: flags['accept-loss'],
     isHashCheckSkipped: flags['skip-hash-check'],
     layout,
-    ...readBump(flags),
+    bump: readBump(call),
+    oldDataDirs: flags['old-data-dir'],
+    isCompatible: Boolean(style.compat),
+    commandLine: commandLineOf(call),
     owner: flags.owner === undefined ? undefined : parseOwner(flags.owner),
     initialMemoryMapSizeBytes: flags['initial-memory-map-size'],
     isDryRun: flags['dry-run'],
@@ -163,7 +173,7 @@ function readTarget({ flags, style }: Pick<RestoreCall, 'flags' | 'style'>): Res
     if (flags[name] === undefined) continue;
     throw new UsageError(
       'usage',
-      `${flagText('all-members')} goes without ${flagText(name)}: it takes all members of ${flagText('initial-cluster')}`,
+      `${flagText('all-members')} goes without ${flagText(name)}: it restores every member to a directory of its own`,
     );
   }
   return { allMembers };
@@ -178,28 +188,32 @@ function listedPeerUrls({
   return own.map((entry) => entry.slice(name.length + 1)).join(',') || undefined;
 }
 
-function readBump(flags: RestoreCall['flags']): Pick<RestoreOptions, 'bump' | 'oldDataDir'> {
-  const bump = readAmount(flags['bump-revision']);
-  const oldDataDir = flags['old-data-dir'];
-  if ((bump !== 0) !== flags['mark-compacted']) {
-    throw new UsageError(
-      'usage.arguments',
-      `${flagText('bump-revision')} and ${flagText('mark-compacted')} go together`,
-      {
-        upstream: '--mark-compacted required if --revision-bump > 0',
-      },
-    );
-  }
-  const auto = `${flagText('bump-revision')} auto`;
-  if (bump === 'auto' && oldDataDir === undefined)
-    throw new UsageError('usage', `${auto} needs ${flagText('old-data-dir')}`);
-  if (bump !== 'auto' && oldDataDir !== undefined)
-    throw new UsageError('usage', `${flagText('old-data-dir')} goes with ${auto}`);
-  return { bump, oldDataDir };
+/** Returns the command line of this run, with the flags of this command only. */
+function commandLineOf({ operands, flags, given }: RestoreCall): string {
+  const names = (Object.keys(FLAGS) as Array<keyof typeof FLAGS>).filter((name) => given.has(name));
+  const words = names.flatMap((name) => {
+    const value = flags[name];
+    if (typeof value === 'boolean') return value ? flagText(name) : [];
+    return [value].flat().map((one) => `${flagText(name)} ${argument(String(one))}`);
+  });
+  return ['etcdkit restore', pathArgument(operands[0]!), ...words].join(' ');
 }
 
-function readAmount(text: string | undefined): number | 'auto' {
-  if (text === undefined) return 0;
+/** A computed bump is always marked compacted. A number needs the flag for that, as in etcdutl. */
+function readBump({ flags, given }: RestoreCall): RestoreOptions['bump'] {
+  const text = flags['bump-revision'];
+  const bump = text === undefined ? undefined : readAmount(text);
+  const isComputed = bump === 'auto' || flags['old-data-dir'].length > 0;
+  const isMarked = given.has('mark-compacted') ? flags['mark-compacted'] : isComputed;
+  if (isMarked === (isComputed || Boolean(bump))) return bump;
+  throw new UsageError(
+    'usage.arguments',
+    `${flagText('bump-revision')} and ${flagText('mark-compacted')} go together`,
+    { upstream: '--mark-compacted required if --revision-bump > 0' },
+  );
+}
+
+function readAmount(text: string): number | 'auto' {
   if (text === 'auto') return text;
   const name = 'bump-revision';
   const words = (native: string, why: string): UsageError =>

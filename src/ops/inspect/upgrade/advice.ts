@@ -1,6 +1,7 @@
 /** Suggests a remedy for each upgrade obstacle, for a running cluster and for a stopped member. */
 import { dirname } from 'node:path';
 import { pathArgument } from '../../../bytes/shell.ts';
+import { restoreCommand } from '../../../check/advice.ts';
 import type { Input } from '../../../check/kind.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import type { ObstacleKind } from '../../../store/upgrade.ts';
@@ -20,8 +21,7 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   const { path, to, input } = situation;
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
-  if (input.memberDir === undefined)
-    return `etcdkit snapshot restore ${pathArgument(path)} --target-version ${to}`;
+  if (input.memberDir === undefined) return `${restoreCommand(path)} --target-version ${to}`;
   if (kind === 'start') return `etcdkit snapshot verify ${pathArgument(path)}`;
   const isMigratable = situation.from !== '3.4' && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];

@@ -10,6 +10,7 @@ import { writerOf } from '../../../check/start.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { ClusterLog } from '../../../store/cluster-log.ts';
 import { clusterOf } from '../../../store/membership.ts';
+import { DEFAULT_QUOTA } from '../../../store/start.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../store/upgrade.ts';
@@ -49,8 +50,6 @@ export interface UpgradeReport {
   facts: Record<string, string | number>;
 }
 
-/** Default backend quota of etcd (etcd v3.6 server/storage/quota.go). */
-const DEFAULT_QUOTA = 2 * 1024 ** 3;
 const IN_DATABASE = ['storage version', 'cluster version', 'downgrade', 'alarms', 'size'];
 const DATA = 'data';
 const IN_FILES = ['start', 'v2 data', 'v2 requests', 'members'];

@@ -4,13 +4,7 @@ import { encodeConfState, encodeMember } from '../../../format/proto/member-json
 import { encodeMark, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
 import type { Edits } from '../../../store/rewrite.ts';
-import {
-  CLUSTER_VERSION,
-  compareVersions,
-  DOWNGRADE,
-  EDIT_MARK,
-  type Version,
-} from '../../../store/schema/buckets.ts';
+import { CLUSTER_VERSION, compareVersions, DOWNGRADE, type Version } from '../../../store/schema/buckets.ts';
 import {
   compareMinor,
   editsOf,
@@ -20,6 +14,7 @@ import {
   planMigration,
   setRow,
 } from '../../../store/schema/migrate.ts';
+import { ORIGIN_KEY } from '../../../store/schema/origin.ts';
 import { encodeIndex } from '../../../store/schema/rows.ts';
 import type { Bump } from './bump.ts';
 import { plannedConfState, type RestoredCluster } from '../../../store/cluster-plan.ts';
@@ -76,7 +71,7 @@ function membershipEdits({ members }: RestoredCluster, target: Version): Edits {
     ['members_removed', { clear: true }],
   ]);
   setRow(edits, 'meta', 'consistent_index', encodeIndex(members.length));
-  setRow(edits, 'meta', EDIT_MARK, undefined);
+  setRow(edits, 'meta', ORIGIN_KEY, undefined);
   const isKnown = target !== '3.4';
   setRow(edits, 'meta', 'term', isKnown ? encodeIndex(RESTORE_TERM) : undefined);
   // Store the voters of the new cluster. etcdutl leaves the voters of the old cluster in `confState`.

@@ -3,6 +3,8 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { argument, pathArgument } from '../../../bytes/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
+import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
+import { DEFAULT_QUOTA } from '../../../store/start.ts';
 import type { RestoredMember } from './report.ts';
 
 /** One step, with the commands that carry it out. */
@@ -11,25 +13,58 @@ export interface NextStep {
   commands: string[];
 }
 
-interface Restored {
+interface Data {
   members: readonly RestoredMember[];
+  databaseBytes: number;
+  targetVersion: Version;
+}
+
+interface Restored extends Data {
   /** The members in the backup. A member with the same name keeps its client URLs. */
   oldMembers: readonly Member[];
   token: string;
-  /** Whether the directories must be copied to their hosts. */
-  isForOtherHosts: boolean;
+  /** Whether this run created the directories of all members in one place. */
+  isAllMembers: boolean;
 }
 
 const USUAL_DATA_DIR = '/var/lib/etcd';
 const CLIENT_PORT = '2379';
+const GIB = 1024 ** 3;
+/** Share of the default quota above which a database has too little room to grow. */
+const QUOTA_SHARE_MAX = 0.8;
+
+/** Returns the flags without which etcd does not start from the data, or rejects writes. */
+export function neededFlags(data: Data): Array<{ flag: string; value: string; reason: string }> {
+  const { members, databaseBytes, targetVersion } = data;
+  const flags = [];
+  if (databaseBytes > QUOTA_SHARE_MAX * DEFAULT_QUOTA) {
+    const reason = `the database is ${databaseBytes > DEFAULT_QUOTA ? 'above' : 'near'} the default of 2 GiB`;
+    flags.push({
+      flag: 'quota-backend-bytes',
+      value: String(Math.ceil((2 * databaseBytes) / GIB) * GIB),
+      reason,
+    });
+  }
+  const learnerCount = members.filter(({ isLearner }) => isLearner).length;
+  if (learnerCount > 1 && compareVersions(targetVersion, '3.6') >= 0)
+    flags.push({ flag: 'max-learners', value: String(learnerCount), reason: 'its default is one learner' });
+  return flags;
+}
+
+/** Returns whether the directories must be copied. Members on this host, or on a shared one, start where they are. */
+function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
+  const hosts = new Set(members.map(({ peerUrls }) => hostOf(peerUrls[0]!)));
+  const isLoopback = (host: string): boolean => /^(?:localhost|127\.[\d.]+|\[::1\])$/.test(host);
+  return isAllMembers && hosts.size === members.length && ![...hosts].every(isLoopback);
+}
 
 export function nextStepsOf(restored: Restored): NextStep[] {
-  const { members, isForOtherHosts } = restored;
+  const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const everywhere = members.length > 1 ? ' on every host' : '';
   const stop = `stop etcd${everywhere} (kubeadm: move etcd.yaml out of /etc/kubernetes/manifests)`;
   const steps: NextStep[] = [{ text: stop, commands: ['systemctl stop etcd'] }];
-  if (isForOtherHosts) {
+  if (isForOtherHosts(restored)) {
     const copies = locals.map(
       ({ dataDir, peerUrls }) =>
         `scp -rp ${pathArgument(dataDir!)} ${hostOf(peerUrls[0]!)}:${USUAL_DATA_DIR}`,
@@ -37,7 +72,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     steps.push(
       {
         text: `move the old data directory away${everywhere}`,
-        commands: [`mv ${USUAL_DATA_DIR} ${USUAL_DATA_DIR}.old`],
+        commands: [`mv ${USUAL_DATA_DIR} ${USUAL_DATA_DIR}.old-$(date +%s)`],
       },
       { text: 'copy each directory to its host, and make the user of etcd its owner', commands: copies },
     );
@@ -54,10 +89,8 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   return [...steps, { text: `start etcd${everywhere}${tls}`, commands }];
 }
 
-function startCommand(
-  member: RestoredMember,
-  { members, oldMembers, token, isForOtherHosts }: Restored,
-): string {
+function startCommand(member: RestoredMember, restored: Restored): string {
+  const { members, oldMembers, token } = restored;
   const { name, peerUrls, dataDir = '', walDir = '' } = member;
   const known = oldMembers.find((old) => old.name === name && old.clientUrls.length > 0);
   const isSameHost = known?.peerUrls.some((url) => hostOf(url) === hostOf(peerUrls[0]!));
@@ -66,7 +99,7 @@ function startCommand(
     : peerUrls.map((url) => url.replace(/:\d+$/, `:${CLIENT_PORT}`));
   const flags = {
     name,
-    'data-dir': isForOtherHosts ? USUAL_DATA_DIR : resolve(dataDir),
+    'data-dir': isForOtherHosts(restored) ? USUAL_DATA_DIR : resolve(dataDir),
     ...(resolve(walDir) === resolve(dataDir, 'member', 'wal') ? {} : { 'wal-dir': resolve(walDir) }),
     'initial-cluster': members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)).join(','),
     'initial-cluster-token': token,
@@ -74,6 +107,7 @@ function startCommand(
     'listen-peer-urls': listenUrls(peerUrls),
     'advertise-client-urls': clientUrls.join(','),
     'listen-client-urls': listenUrls(clientUrls),
+    ...Object.fromEntries(neededFlags(restored).map(({ flag, value }) => [flag, value])),
   };
   return ['etcd', ...Object.entries(flags).map(([flag, value]) => `--${flag} ${argument(value)}`)].join(' ');
 }

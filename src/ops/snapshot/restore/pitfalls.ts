@@ -6,8 +6,57 @@ import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { nonUtf8Name } from '../../../store/upgrade.ts';
+import { type Bump, BUMP_MARGIN } from './bump.ts';
 
-interface NewCluster {
+/** The defaults that a restore applied, or could not apply. */
+export interface Choices {
+  isAllMembers: boolean;
+  isTokenRandom: boolean;
+  /** Whether the revision was raised because the data is that of Kubernetes. */
+  isKubernetes: boolean;
+  /** Whether one member of several was restored without a token, without a bump, or from a data directory. */
+  lacksToken: boolean;
+  lacksBump: boolean;
+  isDirectoryPerHost: boolean;
+}
+
+/** Returns notes on the token and the revision that the restore chose. */
+export function choiceNotes(
+  { isTokenRandom, isKubernetes }: Choices,
+  { bump, isDryRun }: { bump: Bump | undefined; isDryRun: boolean },
+): string[] {
+  const notes = (bump?.old ?? []).map(
+    ({ path, revision, isLowerBound }) =>
+      `${path} reached revision ${revision} at ${isLowerBound ? 'least' : 'most'}`,
+  );
+  if (isKubernetes) notes.push('the revision is raised for Kubernetes; --bump-revision 0 turns this off');
+  if (bump && isKubernetes && bump.old.length === 0)
+    notes.push('if this backup was restored before, pass that cluster as --old-data-dir DIR');
+  if (isTokenRandom && isDryRun) notes.push('the token is random, so a real run has other ids');
+  return notes;
+}
+
+/** Returns the ways in which old members or old revisions can come back. */
+export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
+  const warnings = (bump?.old ?? [])
+    .filter(({ isLowerBound }) => isLowerBound)
+    .map(({ path }) => `${path} is damaged, which can hide the bump of an earlier restore`);
+  if (choices.lacksToken)
+    warnings.push(
+      'with the default token, a member of an earlier restore can join and split the cluster',
+      'pass the same new --initial-cluster-token on every host, or use --all-members',
+    );
+  if (choices.lacksBump)
+    warnings.push(
+      'the revision is not raised, so clients such as Kubernetes can see it decrease',
+      `pass --bump-revision ${BUMP_MARGIN} --mark-compacted on every host, or use --all-members`,
+    );
+  if (choices.isDirectoryPerHost)
+    warnings.push('restore every member from this same directory: those of other members hold other data');
+  return warnings;
+}
+
+interface Restored {
   members: ReadonlyArray<Pick<Member, 'id' | 'peerUrls'>>;
   targetVersion: Version;
 }
@@ -16,7 +65,7 @@ interface NewCluster {
  * Returns a note if the only member has the default peer URL. etcd keeps using the stored URL even if it is started
  * with a different one.
  */
-export function peerUrlNotes({ members: [member, ...others] }: NewCluster): string[] {
+export function peerUrlNotes({ members: [member, ...others] }: Restored): string[] {
   if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
   return [
     `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run: etcdctl member update ${formatId(member.id)} --peer-urls=URL`,
@@ -24,7 +73,7 @@ export function peerUrlNotes({ members: [member, ...others] }: NewCluster): stri
 }
 
 /** Returns the conditions under which etcd fails on the restored directories. `old` is the state in the backup. */
-export function startWarnings({ members, targetVersion }: NewCluster, old: SchemaState): string[] {
+export function startWarnings({ members, targetVersion }: Restored, old: SchemaState): string[] {
   const warnings: string[] = [];
   // If a member id is reused, a leader of the old cluster that is still running recognises the member, and sends it a
   // commit index beyond the end of its new WAL.

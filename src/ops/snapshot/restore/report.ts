@@ -1,12 +1,13 @@
 /** The report of a restore or of its dry run. */
 import { ALARM_NAMES, type AlarmMember } from '../../../format/proto/rpcpb.ts';
-import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
+import { type Version } from '../../../store/schema/buckets.ts';
 import { compareMinor, parseVersion } from '../../../store/schema/migrate.ts';
+import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
-import { type NextStep, nextStepsOf } from './next-steps.ts';
-import { peerUrlNotes, startWarnings } from './pitfalls.ts';
+import { neededFlags, type NextStep, nextStepsOf } from './next-steps.ts';
+import { type Choices, choiceNotes, choiceWarnings, peerUrlNotes, startWarnings } from './pitfalls.ts';
 import type { SpaceNeed } from './target.ts';
 
 export interface RestoredMember {
@@ -23,6 +24,8 @@ export interface RestoreReport {
   path: string;
   isDryRun: boolean;
   clusterId: bigint;
+  /** The `--initial-cluster-token` from which the ids are derived. */
+  token: string;
   /** Members in ascending order of id. */
   members: RestoredMember[];
   /** Members of the old cluster, which are dropped from the result. */
@@ -38,6 +41,8 @@ export interface RestoreReport {
   /** Revision of the backup. */
   revision: number;
   bump: Bump | undefined;
+  /** Set if etcdkit derived the backup. The restored members do not keep the record. */
+  origin: Origin | undefined;
   sourceBytes: number;
   /** Size of one member's database. */
   databaseBytes: number;
@@ -66,6 +71,7 @@ type Facts = Omit<
   | 'snapshotVersion'
   | 'clusterVersionBefore'
   | 'revision'
+  | 'origin'
   | 'databaseBytes'
   | 'recordCount'
   | 'hash'
@@ -74,13 +80,12 @@ type Facts = Omit<
   | 'warnings'
   | 'nextSteps'
 > & {
-  token: string;
-  isForOtherHosts: boolean;
+  choices: Choices;
   snapshot: { state: SchemaState; version: Version; revision: number };
   result: DatabaseResult;
 };
 
-export function makeReport({ snapshot, result, token, isForOtherHosts, ...given }: Facts): RestoreReport {
+export function makeReport({ snapshot, result, choices, ...given }: Facts): RestoreReport {
   const { state, version, revision } = snapshot;
   const report: RestoreReport = {
     ...given,
@@ -90,17 +95,18 @@ export function makeReport({ snapshot, result, token, isForOtherHosts, ...given 
     clusterVersionBefore: state.clusterVersion,
     clusterVersion: given.clusterVersion ?? state.clusterVersion,
     revision,
+    origin: originOf(state, revision),
     databaseBytes: result.sizeBytes,
     recordCount: result.recordCount,
     hash: result.hash,
     alarms: state.alarms,
     notes: [],
-    warnings: startWarnings(given, state),
+    warnings: [...choiceWarnings(choices, given.bump), ...startWarnings(given, state)],
     nextSteps: given.isDryRun
       ? []
-      : nextStepsOf({ ...given, oldMembers: state.members, token, isForOtherHosts }),
+      : nextStepsOf({ ...given, ...choices, oldMembers: state.members, databaseBytes: result.sizeBytes }),
   };
-  report.notes = notesOn(report, isDowngrading(state, report));
+  report.notes = [...choiceNotes(choices, report), ...notesOn(report, isDowngrading(state, report))];
   return report;
 }
 
@@ -128,20 +134,11 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
     notes.push(
       'the downgrade that was enabled in the old cluster goes on: etcdctl downgrade cancel stops it',
     );
-  const learners = report.members.filter((member) => member.isLearner);
-  if (learners.length > 1 && compareVersions(report.targetVersion, '3.6') >= 0) {
-    notes.push(`etcd starts with ${learners.length} learners only with --max-learners ${learners.length}`);
-  }
+  for (const { flag, value, reason } of neededFlags(report))
+    notes.push(`etcd needs --${flag} ${value}: ${reason}`);
   if (report.digest === 'absent')
     notes.push('the snapshot has no SHA-256, so its content could not be checked against one');
   if (report.digest === 'skipped') notes.push('the SHA-256 of the snapshot was not checked');
   if (report.layout === 'quick') notes.push('pages and records were not checked');
-  const { bump } = report;
-  if (bump?.old) {
-    const { path, revision, lastIndex, consistentIndex } = bump.old;
-    notes.push(
-      `the revision is raised by ${bump.amount}, from ${bump.revision} to ${bump.newRevision}: ${path} reached revision ${revision}, and its log goes ${Math.max(0, lastIndex - consistentIndex)} entries further (${consistentIndex} to ${lastIndex}); the rest is a margin`,
-    );
-  }
   return [...notes, ...peerUrlNotes(report)];
 }

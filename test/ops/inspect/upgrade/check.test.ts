@@ -46,7 +46,10 @@ test('runs only the database checks for a single file', async () => {
   assert.deepEqual(ready.unseen, ['start', 'v2 data', 'v2 requests', 'members']);
   const newer = await check(fixture('snap/snap-3.7.db'), '3.6');
   assert.equal(newer.findings.length, 2);
-  assert.match(newer.findings[0]!.hint!, /^etcdkit snapshot restore .*snap-3\.7\.db --target-version 3\.6$/);
+  assert.match(
+    newer.findings[0]!.hint!,
+    /^etcdkit restore .*snap-3\.7\.db --all-members out --target-version 3\.6$/,
+  );
 });
 
 test('uses a separate WAL directory and reports a missing WAL', async (t) => {

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../../src/ops/snapshot/restore/bump.ts';
 import { hashKV } from '../../../../src/ops/inspect/hashkv.ts';
-import { restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
+import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
+import { buildDatabase } from '../../../store/database-builder.ts';
 import { readDatabaseRows } from '../../../support/database-rows.ts';
+import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture, unpacked } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';
 
@@ -17,17 +19,18 @@ function oldDataDir(): string {
 }
 
 function auto(revision: number, dir = oldDataDir()): Promise<Bump | undefined> {
-  return planBump('auto', { revision, oldDataDir: dir }, plainContext());
+  return planBump('auto', { revision, oldDataDirs: [dir] }, plainContext());
 }
 
 describe('a bump by number', () => {
   test('adds to the revision of the snapshot', async () => {
-    const options = { revision: 19, oldDataDir: undefined };
+    const options = { revision: 19 };
     assert.equal(await planBump(0, options, plainContext()), undefined);
     assert.deepEqual(await planBump(1000, options, plainContext()), {
       amount: 1000,
       revision: 19,
       newRevision: 1019,
+      old: [],
     });
     await assert.rejects(planBump(Number.MAX_SAFE_INTEGER, options, plainContext()), { code: 'usage' });
   });
@@ -50,12 +53,9 @@ describe('a bump by number', () => {
 
 describe('a bump from an old data directory', () => {
   test('exceeds every revision that its WAL can have produced', async () => {
-    const bump = (await auto(3))!;
-    const { revision, lastIndex, consistentIndex } = bump.old!;
-    assert.deepEqual([lastIndex, consistentIndex], [61, 18]);
-    assert.ok(revision < 25);
-    assert.equal(bump.amount, revision + 61 - 18 + BUMP_MARGIN - 3);
-    assert.ok(bump.newRevision > 25);
+    const { old, newRevision } = (await auto(3))!;
+    assert.ok(old[0]!.revision >= 25);
+    assert.equal(newRevision, old[0]!.revision + 1e9);
   });
 
   test('is at least the margin', async () => {
@@ -64,46 +64,56 @@ describe('a bump from an old data directory', () => {
     assert.equal(bump.newRevision, 5000 + BUMP_MARGIN);
   });
 
-  test('is reported', async (t) => {
+  /** Restores the backup of the fixtures, and returns the new directory with its revision. */
+  async function restore(
+    t: TestContext,
+    options: Partial<RestoreOptions>,
+    path = fixture('snap/snap-3.6.db'),
+  ): Promise<[string, number]> {
     const dataDir = join(scratch(t), 'data');
-    const options = { target: { dataDir }, bump: 'auto', oldDataDir: oldDataDir() } as const;
-    const report = await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext());
-    assert.match(
-      report.notes.join(),
-      /raised by 10\d\d, from 19 to 10\d\d: .* its log goes 43 entries further \(18 to 61\)/,
+    const { bump } = await restoreSnapshot(
+      path,
+      { ...options, target: { dataDir } },
+      plainContext({ disk: hastyDisk() }),
     );
+    return [dataDir, bump!.newRevision];
+  }
+
+  test('exceeds an earlier restore of the same backup, among several directories', async (t) => {
+    const [first, revision] = await restore(t, { oldDataDirs: [oldDataDir()] });
+    assert.equal((await restore(t, { oldDataDirs: [oldDataDir(), first, oldDataDir()] }))[1], revision + 1e9);
   });
 
-  const spoil = (t: TestContext, change: (dir: string) => void): string => {
-    const dir = join(scratch(t), 'old');
-    cpSync(oldDataDir(), dir, { recursive: true });
-    change(dir);
-    return dir;
-  };
+  test('exceeds the end of an input that is restored to an earlier point', async (t) => {
+    assert.equal((await restore(t, { bump: 'auto', until: { revision: 15 } }))[1], 19 + 1e9);
+  });
 
-  test('fails if the directory cannot be read', async (t) => {
-    const cases: [change: (dir: string) => void, code: RegExp][] = [
-      [(dir) => rmSync(join(dir, 'member/snap/db')), /^io\.not-found$/],
-      [(dir) => rmSync(join(dir, 'member/wal'), { recursive: true }), /^io\.not-found$/],
-      [(dir) => rmSync(join(dir, 'member'), { recursive: true }), /^kind\.unknown$/],
-      [(dir) => writeFileSync(join(dir, 'member/snap/db'), Buffer.alloc(8192)), /^bolt\.meta\.none$/],
-      [
-        (dir) => {
-          const [name] = readdirSync(join(dir, 'member/wal')).filter((one) => one.endsWith('.wal'));
-          const path = join(dir, 'member/wal', name!);
-          const bytes = readFileSync(path);
-          bytes[500]! ^= 1;
-          writeFileSync(path, bytes);
-        },
-        /^wal\./,
-      ],
-    ];
-    for (const [change, code] of cases) {
-      await assert.rejects(auto(19, spoil(t, change)), {
-        code,
-        message: /^--bump-revision auto cannot tell from /,
-      });
+  const database = (dir: string): string => join(dir, 'member/snap/db');
+  const zeroMetas = (dir: string): void =>
+    writeFileSync(database(dir), readFileSync(database(dir)).fill(0, 0, 8192));
+
+  test('finds an earlier bump in a damaged directory', async (t) => {
+    for (const damage of [zeroMetas, (dir: string) => rmSync(join(dir, 'member/wal'), { recursive: true })]) {
+      const [dir, revision] = await restore(t, { bump: 'auto' });
+      damage(dir);
+      assert.equal((await auto(19, dir))!.newRevision, revision + 1e9);
     }
-    await assert.rejects(auto(19, fixture('snap/snap-3.6.db')), { code: 'kind.unknown' });
+  });
+
+  test('warns if a new database may hide an earlier bump', async (t) => {
+    const [dir] = await restore(t, { bump: 'auto' });
+    writeFileSync(database(dir), buildDatabase({ buckets: { meta: [] } }));
+    const options = { target: { dataDir: `${dir}.new` }, oldDataDirs: [dir], isDryRun: true };
+    const { warnings } = await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext());
+    assert.match(warnings.join(), /can hide the bump of an earlier restore/);
+  });
+
+  test('fails if the directory shows no revision', async (t) => {
+    const removed = (path: string) => (dir: string) => rmSync(join(dir, path), { recursive: true });
+    for (const damage of [removed('member/snap/db'), removed('member'), removed('.')]) {
+      const [dir] = await restore(t, { bump: 'auto' });
+      damage(dir);
+      await assert.rejects(auto(19, dir), { message: /^cannot read the last revision from / });
+    }
   });
 });

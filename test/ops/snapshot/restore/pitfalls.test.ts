@@ -27,7 +27,7 @@ function restore(
   const path = join(scratch(t), 'backup.db');
   writeFileSync(path, sealed(buildDatabase(spec)));
   const target = { ...options.target, dataDir: `${path}.etcd` };
-  return restoreSnapshot(path, { ...options, target }, plainContext());
+  return restoreSnapshot(path, { isCompatible: true, ...options, target }, plainContext());
 }
 
 const ALONE = {

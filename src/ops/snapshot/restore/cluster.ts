@@ -1,0 +1,157 @@
+/**
+ * The new cluster of a restore: its members, its token, and the directories that this run creates.
+ *
+ * A run that makes the whole cluster may choose the token and the revision freely. If each host restores its own
+ * member, all hosts must compute the same ids and the same revision, so only etcdutl's defaults are possible.
+ */
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { argument } from '../../../bytes/shell.ts';
+import { RefusedError, UsageError } from '../../../errors.ts';
+import { formatId } from '../../../format/ids.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
+import {
+  DEFAULT_CLUSTER,
+  DEFAULT_NAME,
+  DEFAULT_PEER_URLS,
+  DEFAULT_TOKEN,
+  planCluster,
+  type RestoredCluster,
+} from '../../../store/cluster-plan.ts';
+import type { SchemaState } from '../../../store/schema/state.ts';
+import type { MemberTarget, RestoreTarget } from './target.ts';
+
+export interface NewClusterOptions {
+  target: RestoreTarget;
+  /** Members of the new cluster, in the form `name=url,name=url,…`. For `allMembers`, the default is those of the input. */
+  initialCluster?: string | undefined;
+  /** Defaults to a random token if this run makes the whole cluster, and to `etcd-cluster` otherwise. */
+  token?: string | undefined;
+  /** Names of members that do not vote. */
+  learners?: readonly string[];
+  /**
+   * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` if `oldDataDirs` are given,
+   * or if this run makes the whole cluster from Kubernetes data.
+   */
+  bump?: number | 'auto' | undefined;
+  /** Data directories or backups of the old cluster, whose revisions `auto` exceeds. */
+  oldDataDirs?: readonly string[] | undefined;
+  /** Keeps etcdutl's defaults for the token and the bump. */
+  isCompatible?: boolean | undefined;
+  /** The command line of this run, for a hint that adds `--initial-cluster` to it. */
+  commandLine?: string | undefined;
+  /** Resolves a host name in a peer URL. Defaults to the system resolver. */
+  resolve?: (host: string) => Promise<string>;
+}
+
+/** A member that this run creates a directory for. */
+export interface Local {
+  member: Member;
+  target: MemberTarget;
+}
+
+export interface NewCluster {
+  cluster: RestoredCluster;
+  token: string;
+  locals: Local[];
+}
+
+const TOKEN_SIZE = 8;
+
+/** Returns whether this run creates the directory of every member. */
+export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: NewClusterOptions): boolean {
+  const entries = initialCluster.split(',').filter((entry) => entry !== '');
+  return 'allMembers' in target || new Set(entries.map((entry) => entry.split('=')[0])).size <= 1;
+}
+
+/** Returns whether the random token and the bump of Kubernetes data are the defaults. */
+export function hasOwnDefaults(options: NewClusterOptions): boolean {
+  return !options.isCompatible && isWholeCluster(options);
+}
+
+/** Returns the bump that the options ask for, if any. Throws `restore.bump` if each host would compute another. */
+export function requestedBump(options: NewClusterOptions): NewClusterOptions['bump'] {
+  const { oldDataDirs = [], bump = oldDataDirs.length > 0 ? 'auto' : undefined } = options;
+  if (bump !== 'auto' && oldDataDirs.length > 0)
+    throw new UsageError('usage', '--old-data-dir computes the bump, so it goes without a number');
+  if (bump !== 'auto' || isWholeCluster(options)) return bump;
+  throw new RefusedError(
+    'restore.bump',
+    'cannot compute the bump for one member of several: each host would reach another revision',
+    { hint: 'use --all-members, or pass the same --bump-revision NUMBER --mark-compacted on every host' },
+  );
+}
+
+/** Plans the cluster of `initialCluster`. Throws `restore.membership` if the options are invalid. */
+export async function planNewCluster(options: NewClusterOptions): Promise<NewCluster> {
+  const { target, initialCluster = DEFAULT_CLUSTER, learners = [], resolve } = options;
+  const token =
+    options.token ?? (hasOwnDefaults(options) ? randomBytes(TOKEN_SIZE).toString('hex') : DEFAULT_TOKEN);
+  const local =
+    'allMembers' in target
+      ? undefined
+      : { name: target.name ?? DEFAULT_NAME, peerUrls: target.peerUrls ?? DEFAULT_PEER_URLS };
+  const cluster = await planCluster({ initialCluster, token, local, learners, resolve });
+  return {
+    cluster,
+    token,
+    locals: cluster.locals.map((member) => ({ member, target: targetOf(member, target) })),
+  };
+}
+
+function targetOf({ name }: Member, target: RestoreTarget): MemberTarget {
+  if (!('allMembers' in target))
+    return { dataDir: target.dataDir || `${name}.etcd`, walDir: target.walDir || undefined };
+  if (isDirectoryName(name)) return { dataDir: join(target.allMembers, `${name}.etcd`), walDir: undefined };
+  throw new UsageError(
+    'usage',
+    `member ${JSON.stringify(name)} cannot give its name to a directory: restore each member on its own`,
+  );
+}
+
+function isDirectoryName(name: string): boolean {
+  return !/^\.|[/\\]/.test(name);
+}
+
+/**
+ * Returns the members of a backup in the form of `--initial-cluster`. Throws `restore.membership` if its rows do not
+ * settle the new cluster. etcd 3.5.1 to 3.5.19 probably did not update the rows when it promoted or removed a member.
+ */
+export function initialClusterOf(
+  { members, confState }: Pick<SchemaState, 'members' | 'confState'>,
+  { learners = [], commandLine = 'etcdkit restore BACKUP --all-members DIR' }: NewClusterOptions,
+): string {
+  const inRaft = [...(confState?.voters ?? []), ...(confState?.learners ?? [])];
+  // After `etcdutl snapshot restore`, the configuration still lists the members of the cluster before.
+  const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
+  const rowless = isRaftKnown ? inRaft.filter((id) => members.every((member) => member.id !== id)) : [];
+  const problems = rowless.map((id) => `member ${formatId(id)} has no row`);
+  const entries: string[] = [];
+  for (const { id, name, peerUrls, isLearner } of members) {
+    const isUnique = members.filter((other) => other.name === name).length === 1;
+    const isNamed = isUnique && isDirectoryName(name) && /^[^,=\p{Cc}]+$/u.test(name);
+    const label = `member ${isNamed ? name : formatId(id)}`;
+    if (!isNamed) problems.push(`${label} has no usable name`);
+    if (peerUrls.length === 0) problems.push(`${label} has no peer URL`);
+    if (isLearner && !learners.includes(name)) problems.push(`${label} is listed as a learner`);
+    if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
+    const urls = peerUrls.length > 0 ? peerUrls : ['URL'];
+    entries.push(...urls.map((url) => `${isNamed ? name : `NAME-OF-${formatId(id)}`}=${url}`));
+  }
+  if (members.length === 0) problems.push('it lists no member');
+  if (problems.length === 0) return entries.sort().join(',');
+
+  const unknown = members.length === 0 ? ['NAME=URL'] : rowless.map((id) => `NAME-OF-${formatId(id)}=URL`);
+  const hasLearner = members.some(({ isLearner }) => isLearner);
+  const hint = [
+    `correct the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}:`,
+    `  ${commandLine} --initial-cluster ${argument([...entries.sort(), ...unknown].join(','))}`,
+  ];
+  throw new UsageError(
+    'restore.membership',
+    `cannot take the members from the input: ${problems.join('; ')}`,
+    {
+      hint: hint.join('\n'),
+    },
+  );
+}

@@ -1,0 +1,86 @@
+/**
+ * The origin record: a JSON row in bucket `meta` that tells how etcdkit derived a backup.
+ *
+ * etcd ignores the row, but `etcdutl snapshot restore` keeps it, and etcd then copies it into every later backup. The
+ * record therefore names the state that it describes, and is void in any other state.
+ */
+import { plural } from '../../bytes/humanize.ts';
+import { CorruptError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+
+/** Key of the record in bucket `meta`. */
+export const ORIGIN_KEY = 'etcdkit.origin';
+
+export interface Origin {
+  /** The command that wrote the backup, such as `edit`. */
+  command: string;
+  /** One sentence for each change. */
+  changes: string[];
+  consistentIndex: number;
+  revision: number;
+  /** Member ids in hex, sorted. */
+  members: string[];
+}
+
+/** The fields of a database that identify its state, apart from the revision. */
+interface Identity {
+  consistentIndex: number | undefined;
+  members: ReadonlyArray<Pick<Member, 'id'>>;
+}
+
+/** Maximum number of changes that a record lists. */
+const CHANGES_MAX = 20;
+
+const idsOf = ({ members }: Identity): string[] => members.map(({ id }) => formatId(id)).sort();
+
+/** Returns the record for a backup in the given state. */
+export function encodeOrigin(
+  { command, changes }: Pick<Origin, 'command' | 'changes'>,
+  state: Identity & { revision: number },
+): Uint8Array {
+  const rest = changes.length - CHANGES_MAX;
+  const origin: Origin = {
+    command,
+    changes: rest > 0 ? [...changes.slice(0, CHANGES_MAX), `made ${plural(rest, 'more change')}`] : changes,
+    consistentIndex: state.consistentIndex ?? 0,
+    revision: state.revision,
+    members: idsOf(state),
+  };
+  return Buffer.from(JSON.stringify(origin));
+}
+
+/** Decodes a record. Throws `schema.meta` if it is malformed. */
+export function decodeOrigin(value: Uint8Array): Origin {
+  const isTexts = (list: unknown): boolean =>
+    Array.isArray(list) && list.every((item) => typeof item === 'string');
+  let cause: unknown;
+  try {
+    const origin = JSON.parse(Buffer.from(value).toString()) as Origin;
+    const { command, changes, consistentIndex, revision, members } = origin;
+    const hasNumbers = [consistentIndex, revision].every(Number.isSafeInteger);
+    if (hasNumbers && [[command], changes, members].every(isTexts)) return origin;
+  } catch (error) {
+    cause = error;
+  }
+  throw new CorruptError('schema.meta', 'it is not an origin record', { cause });
+}
+
+/**
+ * Returns the record of a database, unless it is absent or void. If the revision of the database is unknown, the other
+ * fields decide.
+ */
+export function originOf(
+  schema: Identity & { storedOrigin?: Origin },
+  revision: number | undefined,
+): Origin | undefined {
+  const origin = schema.storedOrigin;
+  if (!origin || origin.consistentIndex !== (schema.consistentIndex ?? 0)) return undefined;
+  if (revision !== undefined && Math.max(revision, 1) !== origin.revision) return undefined;
+  return origin.members.join() === idsOf(schema).join() ? origin : undefined;
+}
+
+/** Returns the record as lines for the operator. */
+export function describeOrigin({ command, changes }: Origin): string[] {
+  return changes.map((change) => `etcdkit ${command}: ${change}`);
+}

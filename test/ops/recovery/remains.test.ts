@@ -1,0 +1,91 @@
+/** Edited backups among the inputs of a recovery. */
+import assert from 'node:assert/strict';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { verify } from '../../../src/check/verify.ts';
+import { plainContext } from '../../../src/ops/context.ts';
+import type { EditChanges } from '../../../src/ops/maintenance/edit-changes.ts';
+import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
+import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
+import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
+import { databasePath, SimulatedMember, UNSYNCED_DISK, walPath } from '../../support/simulated-member.ts';
+
+const context = plainContext({ disk: UNSYNCED_DISK });
+const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, context);
+
+/** One edit adds a revision, and the other leaves no trace in the keys. */
+const EDITS: Record<string, EditChanges> = {
+  deletion: { deleteKeys: [Buffer.from('a')] },
+  disarm: { disarm: true },
+};
+
+/** Returns a member at revision 6, its backup at revision 3, and an edit of that backup. */
+async function history(
+  t: TestContext,
+  changes: EditChanges,
+): Promise<{ member: SimulatedMember; saved: string; edited: string }> {
+  const member = await SimulatedMember.start(t);
+  const folder = scratch(t);
+  const [saved, edited] = [join(folder, 'saved.db'), join(folder, 'edited.db')];
+  member.apply(put('a', '1'), put('b', '1'));
+  writeFileSync(saved, sealed(await member.commit()));
+  await editDatabase(saved, { changes, output: edited }, context);
+  member.apply(put('c', '1'), put('d', '1'), put('e', '1'));
+  return { member, saved, edited };
+}
+
+for (const [name, changes] of Object.entries(EDITS)) {
+  test(`applies the old WAL to the backup from before a ${name}, and reports the edited one`, async (t) => {
+    const { member, saved, edited } = await history(t, changes);
+    const dataDir = await member.directory({ firstIndex: 4 });
+    rmSync(databasePath(dataDir));
+    const { base, revision, losses } = await plan(dataDir, saved, edited);
+    assert.deepEqual([base.path, revision], [saved, 6]);
+    assert.match(
+      losses.map(({ message }) => message).join('\n'),
+      /^\S+edited.db was edited and starts another/,
+    );
+    assert.equal((await plan(saved, edited)).base.path, saved);
+  });
+
+  test(`never applies the old WAL after a ${name}, even without meta pages`, async (t) => {
+    const { member, edited } = await history(t, changes);
+    const wal = walPath(await member.directory({ firstIndex: 4 }));
+    const refusal = { code: 'recover.nothing', message: /edited.db was edited/ };
+    await assert.rejects(plan(wal, edited), refusal);
+    writeFileSync(edited, readFileSync(edited).fill(0, 0, 8192));
+    await assert.rejects(plan(wal, edited), refusal);
+  });
+
+  test(`rejects a member whose database was replaced with the result of a ${name}`, async (t) => {
+    const { member, edited } = await history(t, changes);
+    const dataDir = await member.directory({ firstIndex: 4, database: readFileSync(edited) });
+    assert.ok((await verify(dataDir)).findings.some(({ code }) => code === 'agreement.edited'));
+    await assert.rejects(plan(dataDir), { code: 'recover.nothing' });
+    const output = join(scratch(t), 'out.db');
+    await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'agreement.edited' });
+  });
+}
+
+test('accepts an edited backup alone, with its copy, and with a member restored from it', async (t) => {
+  const { edited } = await history(t, EDITS['deletion']!);
+  const [copy, dataDir] = [`${edited}.copy`, `${edited}.etcd`];
+  copyFileSync(edited, copy);
+  await restoreSnapshot(edited, { target: { dataDir }, bump: 100 }, context);
+  for (const inputs of [[edited], [edited, copy], [edited, dataDir]]) {
+    const { revision, losses } = await plan(...inputs);
+    assert.deepEqual([revision, losses], [inputs.includes(dataDir) ? 104 : 4, []]);
+  }
+});
+
+test('refuses two edits of one backup', async (t) => {
+  const { saved, edited } = await history(t, EDITS['disarm']!);
+  const output = `${edited}.2`;
+  await editDatabase(saved, { changes: { disableAuth: true }, output }, context);
+  await assert.rejects(plan(edited, output), { code: 'agreement.cluster' });
+});
