@@ -47,7 +47,7 @@ export class Host {
       NAME: name,
       PEER_URL: peerUrlOf(ports),
       CLUSTER: initialCluster,
-      OTHER_HOSTS: [...cluster.keys()].filter((other) => other !== name).join(' '),
+      OTHERS: [...cluster.keys()].flatMap((other) => (other === name ? [] : `${other}=${other}`)).join(' '),
       BACKUPS: join(this.home, 'backups'),
       DATA_DIR: dataDir,
       OWNER: `${userInfo().uid}:${userInfo().gid}`,
@@ -74,18 +74,40 @@ export class Host {
 
   /** Starts etcd, expects it to exit, and returns all of its output. */
   async failToStart(): Promise<string> {
+    const { code, output } = await this.shell(`exec ${commandLine(this.#etcdCommand())}`);
+    assert.ok(code !== 0 && code !== null, `etcd did not fail:\n${output}`);
+    return output;
+  }
+
+  /** Runs etcd until it logs the text. Fails if it serves clients before that. */
+  async runUntil(text: string): Promise<void> {
+    const [file, ...args] = this.#etcdCommand();
+    const child = spawn(file!, args, { stdio: ['ignore', 'ignore', 'pipe'], timeout: LIMIT_MS });
+    const exited = once(child, 'exit');
+    try {
+      for await (const line of createInterface(child.stderr)) {
+        assert.doesNotMatch(line, /ready to serve client requests/);
+        if (line.includes(text)) return;
+      }
+      assert.fail(`etcd did not log: ${text}`);
+    } finally {
+      child.kill('SIGKILL');
+      await exited;
+    }
+  }
+
+  #etcdCommand(): string[] {
     const { file, args } = program(this.version, 'etcd');
     const { NAME, DATA_DIR, PEER_URL, ETCDCTL_ENDPOINTS } = this.variables;
-    const flags = [
+    return [
+      file,
+      ...args,
       `--name=${NAME}`,
       `--data-dir=${DATA_DIR}`,
       `--listen-peer-urls=${PEER_URL}`,
       `--listen-client-urls=${ETCDCTL_ENDPOINTS}`,
       `--advertise-client-urls=${ETCDCTL_ENDPOINTS}`,
     ];
-    const { code, output } = await this.shell(`exec ${commandLine([file, ...args, ...flags])}`);
-    assert.ok(code !== 0 && code !== null, `etcd did not fail:\n${output}`);
-    return output;
   }
 
   /** Runs a script with bash, which stops at the first failing command. */
@@ -132,10 +154,11 @@ export class Host {
 
 const commandLine = (words: readonly string[]): string => words.map(argument).join(' ');
 
-/** Returns the shell functions that stand in for a host's programs, and the systemd functions of hosts.md. */
+/** Returns the shell functions that stand in for a host's programs, and the functions of hosts.md for systemd. */
 function prelude(home: string): string {
   const { file } = program('3.6', 'etcdctl');
-  const systemd = readFileSync(join(RUNBOOKS, 'hosts.md'), 'utf8').split('\n## systemd\n')[1]!;
+  const page = readFileSync(join(RUNBOOKS, 'hosts.md'), 'utf8');
+  const systemd = page.split('\n## systemd\n')[1]!;
   return [
     `cd ${argument(home)}`,
     `etcdkit() { ${commandLine([process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')])} "$@"; }`,
@@ -143,8 +166,13 @@ function prelude(home: string): string {
     `etcdctl() { ${argument(file)} etcdctl --dial-timeout=60s --command-timeout=60s "$@"; }`,
     `etcdutl() { ${argument(file)} etcdutl "$@"; }`,
     'systemctl() { echo "$*" >&3; read -r code <&3; return "$code"; }',
-    'scp() { cp "$1" "../${2%%:*}/"; }',
+    // A path on another host lies in the home of that host.
+    'remote() { case $1 in *:*) echo "../${1%%:*}${1#*:"$PWD"}" ;; *) echo "$1" ;; esac; }',
+    'scp() { cp "$1" "$(remote "$2")" "$(remote "$3")"; }',
+    // The real command would wait for the writes of all other tests.
+    'sync() { :; }',
     'kubectl() { [ "$1 $2" = "apply -f" ] && cat "$3"/* > applied.yaml; }',
+    ...page.match(/^\w+_members?\(\) \{$.*?^\}$/gms)!,
     ...systemd.match(/^\w+_etcd\(\).*$/gm)!,
     '',
   ].join('\n');
@@ -181,15 +209,18 @@ export class Runbook {
     this.#symptoms = left;
   }
 
-  /** Runs blocks in order, each on all hosts at once. The last command of each must exit with `code`. */
+  /** Runs blocks in one shell on each host, on all hosts at once. The shell must exit with `code`. */
   async run(names: string, hosts: readonly Host[], { code = 0, input = '' } = {}): Promise<void> {
-    for (const name of names.split(' ')) {
+    const scripts = names.split(' ').map((name) => {
       const script = this.#blocks.get(name);
       assert.ok(script, `there is no block ${name}`);
       this.#unused.delete(name);
-      for (const result of await Promise.all(hosts.map((host) => host.shell(script, input))))
-        assert.equal(result.code, code, `${script}\n${result.output}`);
-    }
+      return script;
+    });
+    // The blocks share their variables. `set -e` ignores a failure in an && list, so each line is checked.
+    const script = scripts.join('').replaceAll(/^(?!#).* && .*$/gm, '$& || exit');
+    for (const result of await Promise.all(hosts.map((host) => host.shell(script, input))))
+      assert.equal(result.code, code, `${script}\n${result.output}`);
   }
 
   assertCovered(): void {

@@ -100,12 +100,39 @@ async function quorumLost(book: Runbook, hosts: Hosts): Promise<void> {
   book.observe(status);
 
   await book.run('1a', hosts);
-  await book.run('2a 2b', [survivor]);
-  await book.run('3a', hosts);
+  await book.run('2a 3a', [survivor]);
+  await book.run('3b', hosts);
   await assertServes(
     hosts.map((host) => host.etcd),
     keys,
   );
+}
+
+async function allMembersGone(book: Runbook, hosts: Hosts): Promise<void> {
+  const keys = await startWithKeys(hosts);
+  const [first, second, stale] = hosts as [Host, Host, Host];
+  first.variables['BACKUP'] = join(first.variables['BACKUPS']!, 'last-night.db');
+  await snapshotSave(first.etcd, first.variables['BACKUP']);
+  await Promise.all(hosts.map((host) => host.etcd.kill()));
+  for (const host of hosts) rmSync(host.options.dataDir, { recursive: true });
+  book.observe(await fail(first, 'etcdctl get key --dial-timeout 1s --command-timeout 1s'));
+  const restore = async (started: readonly Host[]): Promise<void> => {
+    await book.run('1a', [first]);
+    await book.run('2a', hosts);
+    await book.run('3a', [first]);
+    await book.run('4a', started);
+  };
+  await restore(hosts);
+  for (const host of hosts) await ask(host.etcd, ['put', 'only in the first restore', '1']);
+  const before = (await getAll(first.etcd)).header;
+
+  // One host misses the last step of the second restore, and starts with the directory of the first.
+  await restore([first, second]);
+  assert.ok((await getAll(first.etcd)).header.revision > before.revision);
+  await stale.runUntil('cluster ID mismatch');
+  await assertServes([first.etcd, second.etcd], keys);
+  await book.run('4a', [stale]);
+  await assertServes([stale.etcd], keys);
 }
 
 async function corruptMember(book: Runbook, hosts: Hosts): Promise<void> {
@@ -181,7 +208,7 @@ async function noSpace(book: Runbook, [host]: Hosts): Promise<void> {
   });
 
   assert.match(await fail(host, fill), /database space exceeded/);
-  await book.run('3a 3b 3c', [host]);
+  await book.run('3a 4a 5a 6a 6b', [host]);
   const kept = Object.entries(keys).filter(([key]) => !key.startsWith('/registry/events/'));
   await assertServes([host.etcd], Object.fromEntries(kept));
 }
@@ -240,7 +267,8 @@ async function lostRootPassword(book: Runbook, [host]: Hosts): Promise<void> {
   book.observe(await fail(host, 'etcdctl --user root:guess get key'));
   book.observe(await fail(host, 'etcdctl get key'));
 
-  await book.run('1a 2a 3a', [host], { input: 'new-secret\n' });
+  await book.run('1a 2a 3a 4a', [host], { input: 'new-secret\n' });
+  await book.run('4b', [host], { input: 'new-secret\n' });
   await assertServes([{ ...host.etcd, user: 'root:new-secret' }], keys);
   assert.match(await fail(host, 'etcdctl --user root:forgotten get key'), /authentication failed/);
 }
@@ -269,7 +297,7 @@ async function noValidBackup(book: Runbook, [host]: Hosts): Promise<void> {
 
   await book.run('1a', [host]);
   await book.run('2a', [host], { code: 3 });
-  await book.run('3a', [host]);
+  await book.run('3a 3b', [host]);
   await assertServes([host.etcd], keys);
 }
 
@@ -282,6 +310,7 @@ function whyNoMounts(): string | false {
 const ONE = ['default'];
 const THREE = ['a', 'b', 'c'];
 const SCENARIOS: Record<string, Scenario> = {
+  'all-members-gone': { members: THREE, play: allMembersGone },
   'quorum-lost': { members: THREE, play: quorumLost },
   'failed-upgrade': { members: ONE, play: failedUpgrade, skip: skipReason('3.5') },
   'deleted-namespace': { members: ONE, play: deletedNamespace },
