@@ -204,6 +204,7 @@ export const CODES = {
   'defrag.failed': 'the rewritten database is not equal to the original',
   'migrate.unsupported': 'this migration is not possible',
   'migrate.failed': 'the migrated files do not read back as they were written',
+  'migrate.diverges': 'the migrated member would differ from the other members of its cluster',
   'migrate.blocked': 'the target server would not start from the result',
   'upgrade.start': 'a server of the target version could not start from these files',
   'upgrade.storage-version': 'the schema of the database is newer than the target version',

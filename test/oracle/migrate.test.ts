@@ -28,7 +28,6 @@ import {
   skipReason,
   snapshotSave,
   startAlone,
-  startCluster,
   startEtcd,
   succeeded,
 } from './etcd.ts';
@@ -266,35 +265,6 @@ test('a separate WAL directory, 3.5 to 3.7 and back', { skip }, async (t) => {
     assert.deepEqual(await keyState(next, state.revision), state);
     await next.stop();
   }
-});
-
-test('three members, one of them lagging, 3.7 to 3.5', { skip }, async (t) => {
-  const members: { name: string; dataDir: string; ports: Ports }[] = [];
-  for (const name of ['a', 'b', 'c'])
-    members.push({ name, dataDir: join(folder, `cluster-${name}`), ports: await freeMemberPorts() });
-  const servers = await startCluster('3.7', members);
-  t.after(() => Promise.all(servers.map((server) => server.kill())));
-  await runLoad(servers[0]!, { kind: 'mixed', operations: 80, seed: 6 });
-  await servers[2]!.stop();
-  await runLoad(servers[0]!, { kind: 'mixed', operations: 40, seed: 7, prefix: 'more/', users: false });
-  const state = await keyState(servers[0]!);
-  // Stops them sequentially, because a leader needs a running peer to transfer leadership to.
-  for (const server of servers.slice(0, 2)) await server.stop();
-
-  for (const { dataDir } of members) {
-    await run(dataDir, '3.5', { fixClusterVersion: true });
-    assertReady(await verdictOn(dataDir, '3.5'));
-  }
-  const older = await startCluster('3.5', members);
-  t.after(() => Promise.all(older.map((server) => server.kill())));
-  await ask(older[2]!, ['put', 'after', 'x']);
-  for (const server of older) {
-    // A linearizable read on each member ensures that it has applied the put.
-    await ask(server, ['get', 'after']);
-    assert.deepEqual(await keyState(server, state.revision), state, server.name);
-  }
-  await untilClusterVersion(older[0]!, '3.5');
-  for (const server of older) await server.stop();
 });
 
 // Real directories whose WAL has 43 unapplied entries of every kind.

@@ -1,6 +1,7 @@
 /** Plans the changes of a migration, or explains why it is impossible. Does no I/O. */
 import { pathArgument } from '../../bytes/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../errors.ts';
+import { divergenceOf } from '../../store/divergence.ts';
 import type { MemberState } from '../../store/member-state.ts';
 import type { Edits } from '../../store/rewrite.ts';
 import {
@@ -17,6 +18,7 @@ import {
 } from '../../store/schema/migrate.ts';
 import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../store/upgrade.ts';
 import { afterFix, type Fix, planFix } from '../../store/upgrade-fix.ts';
+import { rebuildSteps } from '../cluster-rebuild.ts';
 import type { MemberLog } from './migrate-member.ts';
 
 /** The changes that a migration will make. */
@@ -41,6 +43,8 @@ export interface PlanOptions {
   isForced: boolean;
   /** Data directory to show in messages. */
   dataDir: string;
+  /** WAL directory to show in messages, if it is outside the data directory. */
+  walDir?: string | undefined;
 }
 
 const FIX_FLAG = '--fix-cluster-version';
@@ -64,7 +68,10 @@ export function parseTarget(text: string): MinorVersion {
   return target;
 }
 
-/** Plans a migration. Throws `migrate.unsupported` or `migrate.blocked` if it is unsafe and not forced. */
+/**
+ * Plans a migration. Throws `migrate.unsupported` or `migrate.blocked` if it is unsafe and not forced. Throws
+ * `migrate.diverges`, even if forced, if the member would differ from its peers.
+ */
 export function planAll(state: MemberState, log: MemberLog, options: PlanOptions): MigrationPlan {
   const { target, isFixing, isForced } = options;
   const found = obstaclesTo(target, state);
@@ -72,7 +79,10 @@ export function planAll(state: MemberState, log: MemberLog, options: PlanOptions
   // database still stores a cluster version that is too new, so the fix has to run again.
   const { clusterVersion } = state.schema;
   const isBucketNewer = clusterVersionFor(target, clusterVersion) !== clusterVersion;
-  const fix = isFixing && (found.length > 0 || isBucketNewer) ? fixFor(target, state, log) : undefined;
+  const needsFix = isFixing && (found.length > 0 || isBucketNewer);
+  if (needsFix || compareMinor(options.from, target) !== 0)
+    assertNoDivergence(divergenceOf(target, state, { hasFix: needsFix }), options);
+  const fix = needsFix ? fixFor(target, state, log) : undefined;
   const remaining = fix ? leftBy(fix, found, state, options) : found;
   const steps = stepsOf(options, remaining);
   const failure = steps instanceof ToolError ? steps : undefined;
@@ -91,6 +101,22 @@ export function planAll(state: MemberState, log: MemberLog, options: PlanOptions
     remaining,
     notes: notesOn(state, fix, target),
   };
+}
+
+function assertNoDivergence(changes: readonly string[], options: PlanOptions): void {
+  if (changes.length === 0) return;
+  throw new RefusedError(
+    'migrate.diverges',
+    `cannot ${changes.join(' and ')} on one member: it would differ from the other members`,
+    { where: { file: options.dataDir }, hint: clusterHint(options) },
+  );
+}
+
+function clusterHint({ dataDir, walDir, from, target }: PlanOptions): string {
+  const version = formatMinor(target);
+  if (compareMinor(target, from) <= 0) return rebuildSteps({ dataDir, walDir, version });
+  const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
+  return `upgrade without migrate, because etcd raises the storage version itself:\netcdkit upgrade check ${pathArgument(dataDir)}${wal} --to ${version}`;
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
@@ -162,6 +188,9 @@ function explained(
   { state, log, options }: Situation,
 ): ToolError {
   if (error instanceof UnsupportedError) return error;
+  const where = { file: options.dataDir };
+  if (divergenceOf(options.target, state, { hasFix: true }).length > 0)
+    return new RefusedError(error.code, error.message, { where, hint: clusterHint(options) });
   const hints: string[] = [];
   let left = fix ? leftBy(fix, found, state, options) : found;
   if (!fix) {
@@ -189,10 +218,7 @@ function explained(
     );
   }
   if (hints.length === 0) hints.push(`etcdkit snapshot verify ${pathArgument(options.dataDir)}`);
-  return new RefusedError(error.code, error.message, {
-    where: { file: options.dataDir },
-    hint: hints.join('\n'),
-  });
+  return new RefusedError(error.code, error.message, { where, hint: hints.join('\n') });
 }
 
 function notesOn({ schema }: MemberState, fix: Fix | undefined, target: MinorVersion): string[] {

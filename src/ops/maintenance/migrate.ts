@@ -129,10 +129,10 @@ interface Job {
 
 async function migrateMember(job: Job, options: MigrateOptions, context: Context): Promise<void> {
   const { paths, report, pacer, from } = job;
-  const { target, fixClusterVersion: isFixing = false, force: isForced = false, dataDir } = options;
+  const { target, fixClusterVersion: isFixing = false, force: isForced = false, dataDir, walDir } = options;
   const { state, log } = await readMember(paths, context.log, pacer);
   await assertMemberAgrees(job, { schema: state.schema, segments: log.segments }, options);
-  const plan = planAll(state, log, { from, target, isFixing, isForced, dataDir });
+  const plan = planAll(state, log, { from, target, isFixing, isForced, dataDir, walDir });
   report.steps = plan.steps;
   report.found = plan.found.map(({ message }) => message);
   report.fixes = plan.fix?.changes ?? [];

@@ -5,6 +5,7 @@ import { restoreCommand } from '../../../check/advice.ts';
 import type { Input } from '../../../check/kind.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import type { ObstacleKind } from '../../../store/upgrade.ts';
+import { rebuildSteps } from '../../cluster-rebuild.ts';
 import { pathBetween } from './order.ts';
 
 export interface Situation {
@@ -14,6 +15,8 @@ export interface Situation {
   walDir: string | undefined;
   from: Version;
   to: Version;
+  /** Returns whether a fix for this version keeps the member equal to its peers. `migrate` refuses any other fix. */
+  canFix(version: Version): boolean;
 }
 
 /** Returns the remedies for an obstacle, one per line. */
@@ -25,9 +28,14 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   if (kind === 'start') return `etcdkit snapshot verify ${pathArgument(path)}`;
   const isMigratable = situation.from !== '3.4' && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
-  if (isMigratable)
+  // A fix for 3.6 corrects the member rows for later versions too.
+  const versions: Version[] = kind === 'membership' ? [to, '3.6'] : [to];
+  const fixed = versions.find((version) => situation.canFix(version));
+  if (isMigratable && fixed === undefined)
+    ways.push(rebuildSteps({ dataDir: dirname(input.memberDir), walDir: situation.walDir, version: to }));
+  else if (isMigratable)
     ways.push(
-      `when it is stopped: ${migrateCommand(situation)}${kind === 'v2-content' ? ' --force, which discards the v2 data' : ''}`,
+      `when it is stopped: ${migrateCommand({ ...situation, to: fixed! })}${kind === 'v2-content' ? ' --force, which discards the v2 data' : ''}`,
     );
   // etcd 3.6 crashes when it removes a member that is not in its v2 store. It replays the removal at every start, so
   // the crash repeats.

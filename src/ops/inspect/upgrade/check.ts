@@ -9,6 +9,7 @@ import type { InputKind } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { ClusterLog } from '../../../store/cluster-log.ts';
+import { divergenceOf } from '../../../store/divergence.ts';
 import { clusterOf } from '../../../store/membership.ts';
 import { DEFAULT_QUOTA } from '../../../store/start.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
@@ -90,7 +91,9 @@ async function checkOpened(
   const { input, isRunning, schema, member } = read;
   const whole = member instanceof ToolError ? undefined : member;
   const from = writerOf({ schema, log: whole?.state.log ?? new ClusterLog() });
-  const situation: Situation = { path, input, walDir, from: from ?? to, to };
+  const canFix = (version: Version): boolean =>
+    !whole || divergenceOf(parseVersion(version)!, whole.state, { hasFix: true }).length === 0;
+  const situation: Situation = { path, input, walDir, from: from ?? to, to, canFix };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
   const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
