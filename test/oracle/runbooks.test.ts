@@ -243,21 +243,29 @@ async function deletedNamespace(book: Runbook, [host]: Hosts): Promise<void> {
   await assertServes([host.etcd], { ...keys, later: digestOf('1') });
 }
 
-async function failedUpgrade(book: Runbook, [host]: Hosts): Promise<void> {
-  host.version = '3.5';
-  await startWithKeys([host]);
-  await host.etcd.stop();
-  host.version = '3.6';
-  await host.start();
-  await untilStorageVersion(host.etcd, '3.6.0');
-  await ask(host.etcd, ['put', 'after', 'the upgrade']);
-  const keys = await keysOf(host.etcd);
-  await host.etcd.stop();
-  host.version = '3.5';
-  book.observe(await host.failToStart());
+async function failedUpgrade(book: Runbook, hosts: Hosts): Promise<void> {
+  const [first, ...others] = hosts;
+  const install = (version: Host['version']): void => hosts.forEach((host) => (host.version = version));
+  install('3.5');
+  await startWithKeys(hosts);
+  for (const host of hosts) await host.etcd.stop();
+  install('3.6');
+  await Promise.all(hosts.map((host) => host.start()));
+  for (const host of hosts) await untilStorageVersion(host.etcd, '3.6.0');
+  // The host that writes the backup lacks the last write.
+  await first.etcd.stop();
+  await ask(others[0]!.etcd, ['put', 'after', 'the upgrade']);
+  const keys = await keysOf(others[0]!.etcd);
+  install('3.5');
+  book.observe(await first.failToStart());
 
-  await book.run('1a 2a 3a', [host]);
-  await assertServes([host.etcd], keys);
+  await book.run('1a 2a', hosts);
+  await book.run('2b', [first]);
+  await book.run('3a', hosts);
+  await assertServes(
+    hosts.map((host) => host.etcd),
+    keys,
+  );
 }
 
 async function lostRootPassword(book: Runbook, [host]: Hosts): Promise<void> {
@@ -312,7 +320,7 @@ const THREE = ['a', 'b', 'c'];
 const SCENARIOS: Record<string, Scenario> = {
   'all-members-gone': { members: THREE, play: allMembersGone },
   'quorum-lost': { members: THREE, play: quorumLost },
-  'failed-upgrade': { members: ONE, play: failedUpgrade, skip: skipReason('3.5') },
+  'failed-upgrade': { members: THREE, play: failedUpgrade, skip: skipReason('3.5') },
   'deleted-namespace': { members: ONE, play: deletedNamespace },
   'disk-full': { members: ONE, play: diskFull, skip: whyNoMounts() },
   'corrupt-member': { members: THREE, play: corruptMember },
