@@ -196,7 +196,15 @@ export class BusyCluster {
 
   /** Returns the keys of the client. The read is linearizable, so the member catches up first. */
   async #keysAt(index: number): Promise<Set<string>> {
-    const { kvs } = await this.#at(index).call('Range', prefixRange(PREFIX), { timeoutMs: 60_000 });
+    const read = this.#at(index).call('Range', prefixRange(PREFIX), { timeoutMs: 60_000 });
+    const { kvs } = await read.catch((cause: unknown) => {
+      const logs = this.servers.map(
+        (server) => `${server.name}, ${server.label}:\n${server.log().slice(-4000)}`,
+      );
+      throw new Error(`${this.members[index]!.name} serves no read; the logs end:\n${logs.join('\n')}`, {
+        cause,
+      });
+    });
     return new Set(kvs.map((bytes) => Buffer.from(decodeKeyValue(bytes).key).toString()));
   }
 
