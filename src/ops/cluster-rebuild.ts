@@ -1,5 +1,6 @@
 /** The procedure that takes a whole cluster to another etcd version offline. */
 import { pathArgument } from '../bytes/shell.ts';
+import { restoreCommand } from '../check/advice.ts';
 
 interface Rebuild {
   dataDir: string;
@@ -14,7 +15,7 @@ export function rebuildSteps({ dataDir, walDir, version }: Rebuild): string {
   const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
   return [
     'stop all members, find the newest with etcdkit compare, and restore all from it:',
-    `etcdkit recover ${pathArgument(dataDir)}${wal} --keep-tail -o stopped.db`,
-    `etcdkit restore stopped.db --all-members out --target-version ${version}`,
+    `  etcdkit recover ${pathArgument(dataDir)}${wal} --keep-tail -o stopped.db`,
+    `  ${restoreCommand('stopped.db', dataDir)} --target-version ${version}`,
   ].join('\n');
 }

@@ -259,9 +259,9 @@ async function failedUpgrade(book: Runbook, hosts: Hosts): Promise<void> {
   install('3.5');
   book.observe(await first.failToStart());
 
-  await book.run('1a 2a', hosts);
-  await book.run('2b', [first]);
-  await book.run('3a', hosts);
+  await book.run('1a', hosts);
+  await book.run('2a 3a', [first]);
+  await book.run('3b', hosts);
   await assertServes(
     hosts.map((host) => host.etcd),
     keys,

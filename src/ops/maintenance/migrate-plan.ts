@@ -116,7 +116,7 @@ function clusterHint({ dataDir, walDir, from, target }: PlanOptions): string {
   const version = formatMinor(target);
   if (compareMinor(target, from) <= 0) return rebuildSteps({ dataDir, walDir, version });
   const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
-  return `upgrade without migrate, because etcd raises the storage version itself:\netcdkit upgrade check ${pathArgument(dataDir)}${wal} --to ${version}`;
+  return `upgrade without migrate, because etcd raises the storage version itself:\n  etcdkit upgrade check ${pathArgument(dataDir)}${wal} --to ${version}`;
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
