@@ -39,6 +39,7 @@ export async function restored(backup: string, dataDir: string): Promise<StartOp
     'restore',
     backup,
     `--data-dir=${dataDir}`,
+    '--bump-revision=0',
     `--name=${NAME}`,
     `--initial-cluster=${NAME}=${url}`,
     `--initial-advertise-peer-urls=${url}`,

@@ -95,7 +95,8 @@ type RestoreCase = Omit<Case, 'run' | 'isRefusedOnceDone'>;
 function restoreCase(options: (root: string) => RestoreOptions, more: RestoreCase): Case {
   return {
     ...more,
-    run: (root, context) => restoreSnapshot(join(root, 'backup.db'), options(root), context),
+    run: (root, context) =>
+      restoreSnapshot(join(root, 'backup.db'), { token: CLUSTER.token, ...options(root) }, context),
     isRefusedOnceDone: true,
   };
 }
@@ -165,7 +166,11 @@ const RESTORES: Case[] = [
     name: 'restore from a stopped member',
     before: () => new Map([...behind(), ['here', directory(0o755)]]),
     run: (root, context) =>
-      restoreSnapshot(join(root, 'data'), { target: { dataDir: join(root, 'here/data') } }, context),
+      restoreSnapshot(
+        join(root, 'data'),
+        { token: CLUSTER.token, target: { dataDir: join(root, 'here/data') } },
+        context,
+      ),
     checked: [{ path: 'data' }, { path: 'here/data' }],
     isRefusedOnceDone: true,
   },
@@ -278,7 +283,7 @@ const EDITS: Case[] = [
   {
     name: 'edit of a stopped member',
     isInGate: true,
-    before: behind,
+    before: () => new Map([...behind(), ['here', directory(0o755)]]),
     run: editTo('data'),
     checked: [{ path: 'data' }, { path: 'here/edited.db' }],
     isRefusedOnceDone: true,

@@ -78,7 +78,11 @@ async function largeMember(version: Version): Promise<Tree> {
   try {
     plantTree(root, await largeBackup(version));
     const dataDir = join(root, 'data');
-    await restoreSnapshot(join(root, 'backup.db'), { target: { dataDir } }, plainContext());
+    await restoreSnapshot(
+      join(root, 'backup.db'),
+      { token: 'large', bump: 0, target: { dataDir } },
+      plainContext(),
+    );
     const database = join(root, DATA_DATABASE);
     truncateSync(database, statSync(database).size + SPARE_SIZE);
     return treeOfMember(dataDir);
@@ -104,9 +108,21 @@ export const LARGE_CASES: readonly Case[] = [
   {
     name: 'restore, large',
     before: once(() => largeBackup('3.6')),
-    args: (root) => ['snapshot', 'restore', join(root, 'backup.db'), '--data-dir', join(root, 'here/data')],
+    args: (root) => [
+      'snapshot',
+      'restore',
+      join(root, 'backup.db'),
+      '--data-dir',
+      join(root, 'here/data'),
+      '--initial-cluster-token=large',
+      '--bump-revision=0',
+    ],
     run: (root, context) =>
-      restoreSnapshot(join(root, 'backup.db'), { target: { dataDir: join(root, 'here/data') } }, context),
+      restoreSnapshot(
+        join(root, 'backup.db'),
+        { token: 'large', bump: 0, target: { dataDir: join(root, 'here/data') } },
+        context,
+      ),
     checked: [{ path: 'here/data' }],
     isRefusedOnceDone: true,
   },

@@ -6,6 +6,7 @@ import { HEADER_SIZE, PAGE_BRANCH, PAGE_FREELIST, PAGE_HEADER } from '../../src/
 import { encodeMetaPage, type Meta, readMetas } from '../../src/format/bolt/meta.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../../src/store/schema/origin.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import type { SnapPoint } from '../../src/store/start.ts';
 import { grant, put } from '../store/apply/state-machine.ts';
@@ -90,6 +91,10 @@ const row = (bucket: string, key: string, value: string | Uint8Array) => (member
 
 /** Changes to a member with ten keys at revisions 2 to 11, written by entries 3 to 12, and lease 7 of entry 13. */
 const MEMBER_DAMAGE: Record<string, (member: SimulatedMember) => void> = {
+  'an edited backup as the database'({ applier, backend, revision }) {
+    const state = { consistentIndex: applier.consistentIndex, members: applier.cluster.members(), revision };
+    backend.put('meta', text(ORIGIN_KEY), encodeOrigin({ command: 'edit', changes: [] }, state));
+  },
   'a changed value': (member) => member.misapply(put('a', 'right'), put('a', 'wrong')),
   'a lost write': (member) => member.misapply(put('a')),
   'a stray write': (member) => member.misapply(grant(8n), put('stray')),

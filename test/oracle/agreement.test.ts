@@ -103,7 +103,7 @@ test('old-wal-after-restore: reports as many writes as etcd applies again', { sk
   const peerUrls = peerUrlOf(ports);
   await restoreSnapshot(
     backup,
-    { target: { dataDir, peerUrls }, initialCluster: `default=${peerUrls}` },
+    { target: { dataDir, peerUrls }, initialCluster: `default=${peerUrls}`, isCompatible: true },
     context,
   );
 

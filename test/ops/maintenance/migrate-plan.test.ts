@@ -226,7 +226,7 @@ async function adviceFor(dataDir: string, to: Version): Promise<string> {
 async function assertDiverges(dataDir: string, to: Version, message: RegExp): Promise<void> {
   const before = treeOf(dataDir);
   const hint =
-    to === '3.5' ? /^stop all members.*\netcdkit recover .*\n.* --target-version 3\.5$/ : /upgrade check/;
+    to === '3.5' ? /^stop all members.*\n  etcdkit recover .*\n.* --target-version 3\.5$/ : /upgrade check/;
   for (const options of [{}, { force: true }, { isDryRun: true }]) {
     await assert.rejects(run(dataDir, to, { fixClusterVersion: true, ...options }), (error) => {
       assert.ok(error instanceof RefusedError);
@@ -276,7 +276,7 @@ for (const from of ['3.5', '3.6'] as const) {
     await assert.rejects(run(dataDir, '3.7', { force: true }), {
       code: 'migrate.diverges',
       message: /^cannot raise the storage version above the cluster version/,
-      hint: /^upgrade without migrate.*\netcdkit upgrade check .* --to 3\.7$/,
+      hint: /^upgrade without migrate.*\n  etcdkit upgrade check .* --to 3\.7$/,
     });
     await run(dataDir, '3.6');
     await editRows(dataDir, 'members', { ff: '{"id":255,"peerURLs":["http://127.0.0.1:10"]}' });

@@ -19,6 +19,9 @@ import { readFacts } from './source.ts';
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;
 
+/** Revisions that damage may hide. It allows for the bumps of a hundred earlier restores. */
+export const HIDDEN_MAX = 100 * BUMP_MARGIN;
+
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {
   path: string;
@@ -56,7 +59,7 @@ export async function planBump(
     if (original) old.push(await readOldRevision(original));
     for (const path of oldDataDirs) old.push(await readOldDirectory(path, context));
   }
-  const highest = Math.max(revision, ...old.map((one) => one.revision));
+  const highest = Math.max(revision, ...old.map((one) => one.revision + (one.isLowerBound ? HIDDEN_MAX : 0)));
   const newRevision = highest + (bump === 'auto' ? BUMP_MARGIN : bump);
   if (!Number.isSafeInteger(newRevision))
     throw new UsageError('usage', `--bump-revision: ${newRevision} is beyond any revision etcd can count to`);
@@ -90,8 +93,8 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
       const { consistentIndex = 0 } = state;
       const wal = walDir === undefined ? undefined : await readIndexes(walDir, context);
       assertUnchanged(database);
-      // A database from before a raft snapshot was lost or replaced, and may lack the bump of an earlier restore.
-      if (!wal || consistentIndex >= wal.snapshotIndex) {
+      // A database that does not fit its WAL was lost or replaced, and may lack the bump of an earlier restore.
+      if (!wal || (wal.snapshotIndex <= consistentIndex && consistentIndex <= wal.lastIndex)) {
         const unapplied = Math.max(0, (wal?.lastIndex ?? 0) - consistentIndex);
         return { path, revision: revision + unapplied, isLowerBound: false };
       }
@@ -116,7 +119,7 @@ async function readIndexes(
     if (event.kind === 'entry' && pacer.isDue()) await pacer.yieldIfDue();
   }
   const snapshotIndex = highestIndex(reader.snapshots.map(({ snapshot }) => snapshot));
-  return { lastIndex: reader.lastIndex ?? 0, snapshotIndex };
+  return { lastIndex: Math.max(reader.lastIndex ?? 0, snapshotIndex), snapshotIndex };
 }
 
 /** Keys of a Kubernetes API server with the default `--etcd-prefix`, and its values under any prefix. */

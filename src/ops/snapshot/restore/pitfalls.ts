@@ -6,7 +6,7 @@ import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { nonUtf8Name } from '../../../store/upgrade.ts';
-import { type Bump, BUMP_MARGIN } from './bump.ts';
+import { type Bump, BUMP_MARGIN, HIDDEN_MAX } from './bump.ts';
 
 /** The defaults that a restore applied, or could not apply. */
 export interface Choices {
@@ -40,7 +40,7 @@ export function choiceNotes(
 export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
   const warnings = (bump?.old ?? [])
     .filter(({ isLowerBound }) => isLowerBound)
-    .map(({ path }) => `${path} is damaged, which can hide the bump of an earlier restore`);
+    .map(({ path }) => `${path} is damaged and can hide earlier bumps, so ${HIDDEN_MAX} is added for them`);
   if (choices.lacksToken)
     warnings.push(
       'with the default token, a member of an earlier restore can join and split the cluster',

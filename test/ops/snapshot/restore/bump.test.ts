@@ -10,6 +10,7 @@ import { buildDatabase } from '../../../store/database-builder.ts';
 import { readDatabaseRows } from '../../../support/database-rows.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture, unpacked } from '../../../support/fixtures.ts';
+import { appendTo, editRows } from '../../../support/member-copy.ts';
 import { scratch } from '../../../support/scratch.ts';
 
 /** Returns a data directory whose database is about 15 revisions behind its WAL, which reaches revision 25. */
@@ -96,16 +97,21 @@ describe('a bump from an old data directory', () => {
     for (const damage of [zeroMetas, (dir: string) => rmSync(join(dir, 'member/wal'), { recursive: true })]) {
       const [dir, revision] = await restore(t, { bump: 'auto' });
       damage(dir);
-      assert.equal((await auto(19, dir))!.newRevision, revision + 1e9);
+      assert.equal((await auto(19, dir))!.old[0]!.revision, revision);
     }
   });
 
-  test('warns if a new database may hide an earlier bump', async (t) => {
-    const [dir] = await restore(t, { bump: 'auto' });
-    writeFileSync(database(dir), buildDatabase({ buckets: { meta: [] } }));
-    const options = { target: { dataDir: `${dir}.new` }, oldDataDirs: [dir], isDryRun: true };
-    const { warnings } = await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext());
-    assert.match(warnings.join(), /can hide the bump of an earlier restore/);
+  test('exceeds an earlier bump that a lost database hides', async (t) => {
+    const [dir, revision] = await restore(t, { bump: 'auto' });
+    writeFileSync(database(dir), buildDatabase({ records: [] }));
+    await editRows(dir, 'meta', {
+      consistent_index: new Uint8Array(8),
+      term: undefined,
+      storageVersion: undefined,
+    });
+    appendTo(dir, (writer) => writer.state({ term: 2, vote: 0n, commit: 9 }));
+    const { newRevision, old } = (await auto(19, dir))!;
+    assert.ok(old[0]!.isLowerBound && newRevision > revision + 1e9);
   });
 
   test('fails if the directory shows no revision', async (t) => {
