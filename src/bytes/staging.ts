@@ -18,7 +18,7 @@ import { temporaryPath } from './temporary-name.ts';
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 
-interface WarningLog {
+export interface WarningLog {
   warn(fields: object, message: string): void;
 }
 

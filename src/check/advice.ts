@@ -22,8 +22,8 @@ export function digestHint(path: string): string {
   return `if there is no intact copy, see what is still readable: etcdkit recover ${pathArgument(path)}`;
 }
 
-/** Returns the command that restores a whole cluster. `oldDataDir` is a directory that the result replaces. */
-export function restoreCommand(path: string, oldDataDir?: string): string {
-  const old = oldDataDir === undefined ? '' : ` --old-data-dir ${pathArgument(oldDataDir)}`;
-  return `etcdkit restore ${pathArgument(path)} --all-members out${old}`;
+/** Returns the command that restores a whole cluster. Its revision will be above that of each `old` input. */
+export function restoreCommand(path: string, old: readonly string[] = []): string {
+  const flags = old.map((one) => ` --old-data-dir ${pathArgument(one)}`).join('');
+  return `etcdkit restore ${pathArgument(path)} --all-members out${flags}`;
 }

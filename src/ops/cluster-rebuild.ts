@@ -16,6 +16,6 @@ export function rebuildSteps({ dataDir, walDir, version }: Rebuild): string {
   return [
     'stop all members, find the newest with etcdkit compare, and restore all from it:',
     `  etcdkit recover ${pathArgument(dataDir)}${wal} --keep-tail -o stopped.db`,
-    `  ${restoreCommand('stopped.db', dataDir)} --target-version ${version}`,
+    `  ${restoreCommand('stopped.db', [dataDir])} --target-version ${version}`,
   ].join('\n');
 }

@@ -49,8 +49,8 @@ function verdictOf({ isComplete, losses }: RecoverReport): string {
   return losses.some(({ kind }) => kind === 'revisions') ? 'INCOMPLETE' : 'POSSIBLY INCOMPLETE';
 }
 
-function nextStep({ backup, isComplete }: RecoverReport): string {
-  if (backup) return `restore it: ${restoreCommand(backup.path)}`;
+function nextStep({ backup, isComplete, laterPaths }: RecoverReport): string {
+  if (backup) return `restore it: ${restoreCommand(backup.path, laterPaths)}`;
   const write = 'add -o rescued.db to write the backup';
   return isComplete ? write : `other members or backups as inputs may fill the gaps; ${write}`;
 }

@@ -31,6 +31,7 @@ import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/r
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
+import { describeV2Keys } from '../../store/v2-data.ts';
 import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
@@ -40,7 +41,6 @@ import { assertBackupUndamaged } from '../sound.ts';
 import { runningMember } from '../stopped.ts';
 import { checkedSource } from './checked-copy.ts';
 import { type EditChanges, makeChanges } from './edit-changes.ts';
-import { findV2Data } from './v2store.ts';
 
 export interface OfflineEditOptions {
   changes: EditChanges;
@@ -133,7 +133,7 @@ async function editOpened(
   let next: string | undefined;
   if (file && !isDryRun) {
     await file.write((staged) => write({ original, source, sizeBytes, pacer }, staged, context));
-    next = restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? path : undefined);
+    next = restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []);
   }
   const tookMs = performance.now() - began;
   return { ...changed, path, output, isDryRun, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
@@ -158,7 +158,7 @@ function inPlaceError(dataDir: string): RefusedError {
     'edit the newest, with the changes of this command:',
     `  etcdkit edit ${pathArgument(dataDir)} -o edited.db CHANGES`,
     'restore all members from the result:',
-    `  ${restoreCommand('edited.db', dataDir)}`,
+    `  ${restoreCommand('edited.db', [dataDir])}`,
   ];
   return new RefusedError(
     'edit.in-place',
@@ -218,16 +218,11 @@ function assertEditable({ kind, loss, warnings, wal }: Base, input: OpenedInput)
     throw new CorruptError('log.start', `${name} is damaged: ${warnings[0]}`, {
       hint: `recover it, and edit the result: ${recover}`,
     });
-  const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
-  const snapDir = join(files.memberDir!, SNAP_DIRECTORY);
-  const v2 = findV2Data(snapDir, { records, commit: wal.commit, cluster: wal.cluster }, context);
-  const example = v2.storePaths[0] ?? v2.firstRequest;
-  if (example === undefined) return;
-  throw new RefusedError(
-    'v2store.custom-content',
-    `${name} has keys of the v2 API (${example}), which a backup cannot hold`,
-    { hint: `to give them up, edit the result of: ${recover}` },
-  );
+  const v2 = describeV2Keys({ name, snapDir: join(files.memberDir!, SNAP_DIRECTORY), wal }, context.log);
+  if (v2)
+    throw new RefusedError('v2store.custom-content', v2, {
+      hint: `to give them up, edit the result of: ${recover}`,
+    });
 }
 
 /** Makes the changes in memory, and adds the origin record. */

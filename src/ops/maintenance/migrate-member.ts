@@ -1,20 +1,17 @@
 /** Reads the state that decides whether a server starts from a member: small buckets, .snap files and the WAL. */
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ioError } from '../../bytes/io-error.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
-import { openFile } from '../../bytes/source.ts';
-import { CorruptError, type FindingSink, ToolError } from '../../errors.ts';
+import { CorruptError, type FindingSink } from '../../errors.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
-import { parseSnapName, readSnapFile } from '../../format/snap/file.ts';
-import { type DecodedV2Store, decodeV2Store } from '../../format/snap/v2store.ts';
+import { parseSnapName } from '../../format/snap/file.ts';
 import { listSegments, type LogEnd, LogReader, type Segment } from '../../format/wal/log.ts';
 import { ClusterLog } from '../../store/cluster-log.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import type { Database } from '../../store/database.ts';
-import type { MemberState, Snap } from '../../store/member-state.ts';
+import type { MemberState } from '../../store/member-state.ts';
 import { readSmallRows } from '../../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
+import { listSnapDir, readSnaps } from '../../store/snap-file.ts';
 import type { Log } from '../context.ts';
 
 /** Paths of a member's files. */
@@ -35,8 +32,6 @@ export interface MemberLog {
   lastIndex: number;
   records: MemberState['records'];
 }
-
-const NOTHING = new Uint8Array();
 
 /** Reads the small buckets. Throws `CorruptError` for the first row that does not decode. */
 export function readDatabaseSchema(path: string): SchemaState {
@@ -103,46 +98,6 @@ function unreadable(error: CorruptError): CorruptError {
     hint: error.hint ?? 'etcdkit snapshot verify on the data directory shows all damage in the WAL',
     upstream: `failed to read wal: ${error.upstream ?? error.message}`,
   });
-}
-
-/**
- * Reads the .snap files, newest first. Skips a file that does not decode, as etcd does. Unlike etcd, this function does
- * not rename the file.
- */
-export function readSnaps(paths: readonly string[], log: Log): Snap[] {
-  const snaps: Snap[] = [];
-  for (const path of paths) {
-    const name = path.slice(path.lastIndexOf('/') + 1);
-    const source = openFile(path);
-    try {
-      const { data = NOTHING, metadata } = readSnapFile(source);
-      snaps.push({ ...metadata, name, store: readStore(data, path) });
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      log.warn({ path, error: error.message }, 'a .snap file does not decode; servers skip it');
-    } finally {
-      source.close();
-    }
-  }
-  return snaps;
-}
-
-function readStore(data: Uint8Array, file: string): DecodedV2Store | undefined {
-  try {
-    return decodeV2Store(data, { file });
-  } catch (error) {
-    if (error instanceof ToolError) return undefined;
-    throw error;
-  }
-}
-
-/** Lists the snap directory, newest .snap file first. */
-export function listSnapDir(snapDir: string): string[] {
-  try {
-    return readdirSync(snapDir).sort().reverse();
-  } catch (error) {
-    throw ioError(error, { operation: 'open', path: snapDir });
-  }
 }
 
 /** Reads the database, .snap files and WAL of a member. */

@@ -6,13 +6,12 @@ import { join } from 'node:path';
 import { Pacer } from '../../bytes/pacer.ts';
 import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
-import { parseSnapName } from '../../format/snap/file.ts';
 import { chooseSegments } from '../../format/wal/name.ts';
 import { listSegments } from '../../format/wal/log.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import type { Snap } from '../../store/member-state.ts';
+import { findV2Data } from '../../store/v2-data.ts';
 import type { Context } from '../context.ts';
-import { listSnapDir, type MemberLog, readSegments, readSnaps } from './migrate-member.ts';
+import { readSegments } from './migrate-member.ts';
 
 export interface V2StoreOptions {
   dataDir: string;
@@ -52,46 +51,8 @@ async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {
   }
   const log = await readSegments(segments, undefined, pacer);
   const wal = { ...log, commit: log.state.commit };
-  const { snapIndex, ...report } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context);
+  const { snap, ...report } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context.log);
   // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.
-  if (snapIndex !== undefined) chooseSegments(segments, snapIndex, walDir);
-  return report;
-}
-
-type WalSummary = Pick<MemberLog, 'records' | 'cluster'> & { commit: number };
-
-/** Like `checkV2Store`, for a WAL that was already read. */
-export function findV2Data(
-  snapDir: string,
-  wal: WalSummary,
-  context: Context,
-): V2StoreReport & { snapIndex: number | undefined } {
-  const snap = newestSnap(snapDir, wal, context);
-  if (snap && !snap.store) {
-    throw new ToolError(
-      'snap.malformed',
-      `failed to recover v2store from snapshot: ${snap.name} does not decode`,
-    );
-  }
-  const requests = wal.cluster.customIndexes.filter((index) => index > (snap?.index ?? 0));
-  return {
-    snap: snap?.name,
-    snapIndex: snap?.index,
-    storePaths: snap?.store?.customPaths ?? [],
-    requestCount: requests.length,
-    firstRequest: requests.length > 0 ? wal.cluster.firstCustom : undefined,
-  };
-}
-
-/** Returns the snapshot that a server starts from: the newest one with a committed record in the WAL. */
-function newestSnap(snapDir: string, { records, commit }: WalSummary, { log }: Context): Snap | undefined {
-  const isRecorded = (name: string): boolean => {
-    const snap = parseSnapName(name);
-    return records.some(({ index, term }) => index === snap?.index && term === snap.term && index <= commit);
-  };
-  for (const name of listSnapDir(snapDir).filter(isRecorded)) {
-    const [snap] = readSnaps([join(snapDir, name)], log);
-    if (snap) return snap;
-  }
-  return undefined;
+  if (snap) chooseSegments(segments, snap.index, walDir);
+  return { snap: snap?.name, ...report };
 }

@@ -10,7 +10,7 @@ export interface Loss {
    * - `later-writes`: writes after the result's revision may be missing.
    * - `uncommitted`: writes that are not known to be committed were skipped.
    * - `values`: a value may be wrong, and it is unknown which one.
-   * - `bucket`: leases, users or roles are lost or old.
+   * - `bucket`: leases, users, roles or v2 keys are lost or old.
    * - `history`: an input may be from the other side of a restore or an offline edit.
    */
   kind:

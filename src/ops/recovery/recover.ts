@@ -38,6 +38,8 @@ export interface AffectedGroup {
 
 export interface RecoverReport extends Omit<RecoveryPlan, 'rows' | 'affectedKeys'> {
   paths: string[];
+  /** The inputs that can know a higher revision than the result, which a restore must exceed. */
+  laterPaths: string[];
   affected: AffectedGroup[];
   /** Whether the result certainly holds everything that the inputs describe. */
   isComplete: boolean;
@@ -101,7 +103,16 @@ export async function recoverOpened(
   const affected = groupByDoubt(affectedKeys());
   const isComplete = plan.losses.length === 0 && affected.length === 0;
   const paths = inputs.map(({ name }) => name);
-  const report: RecoverReport = { ...plan, paths, affected, isComplete, backup: undefined, tookMs: 0 };
+  const laterPaths = remains.namesBeyond(plan.revision);
+  const report: RecoverReport = {
+    ...plan,
+    paths,
+    laterPaths,
+    affected,
+    isComplete,
+    backup: undefined,
+    tookMs: 0,
+  };
   accept(report);
 
   const staged: StagedFile[] = [];

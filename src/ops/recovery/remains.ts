@@ -10,7 +10,7 @@ import { fingerprintOf } from '../../check/fingerprint.ts';
 import { scanWal } from '../../check/log-reading.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { openFile } from '../../bytes/source.ts';
-import { type Finding, RefusedError, UsageError } from '../../errors.ts';
+import { type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
@@ -20,6 +20,7 @@ import type { OpenedInput } from '../../input/input.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import type { EffectiveWal } from '../../store/effective-wal.ts';
 import type { Origin } from '../../store/schema/origin.ts';
+import { describeV2Keys } from '../../store/v2-data.ts';
 import { assertStopped, runningMember } from '../stopped.ts';
 import { SurvivingDatabase } from './database.ts';
 import type { Loss } from './losses.ts';
@@ -38,8 +39,10 @@ export class Remains implements Disposable {
   snapshotIndex = 0;
   /** Damage that was found, for the operator. */
   readonly warnings: string[] = [];
-  /** Inputs that were set aside, and damage of archives, which may have hidden or changed any file. */
+  /** Inputs that were set aside, v2 keys, and damage of archives, which may have hidden or changed any file. */
   readonly losses: Loss[] = [];
+  /** The member directories and database files, each with its newest revision if that is certain. */
+  readonly #ends: Array<{ name: string; revision: number | undefined }> = [];
   readonly #fingerprints: Array<{ name: string; isUnchanged: () => boolean }> = [];
 
   /** Reads every WAL, and the small buckets of every database. Throws `lock.held` if etcd is running on an input. */
@@ -67,6 +70,11 @@ export class Remains implements Disposable {
       ...segments.map(({ readBytes }) => readBytes),
     ];
     return sizes.reduce((sum, size) => sum + size, 0);
+  }
+
+  /** Returns the members, and the files that may reach beyond `revision`. */
+  namesBeyond(revision: number): string[] {
+    return this.#ends.filter((end) => (end.revision ?? Infinity) > revision).map(({ name }) => name);
   }
 
   /** Throws `backup.changing` if a file has changed since it was opened. */
@@ -113,7 +121,9 @@ export class Remains implements Disposable {
       assertStopped(path);
       if (path.endsWith(join('member', 'snap', 'db')))
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
-      return void this.databases.push(await SurvivingDatabase.open(path, undefined, pacer));
+      const file = await SurvivingDatabase.open(path, undefined, pacer);
+      this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });
+      return void this.databases.push(file);
     }
     const files = input.walFiles;
     const { walDir, memberDir, database } = files;
@@ -128,10 +138,13 @@ export class Remains implements Disposable {
     const wal = segments.length > 0 ? await this.#addWal(walDir, segments, pacer) : undefined;
     if (memberDir === undefined) return;
 
+    this.#ends.push({ name, revision: undefined });
     const member = { wal, walDir };
     if (database === undefined) this.warnings.push(`${name} has no database`);
     else this.databases.push(await SurvivingDatabase.open(database, member, pacer));
     const snapDir = join(memberDir, 'snap');
+    const v2 = wal && v2KeysOf({ name, snapDir, wal: wal.wal });
+    if (v2) this.losses.push({ kind: 'bucket', message: `${v2}; etcd --force-new-cluster keeps them` });
     for (const file of listNames(snapDir)) {
       this.snapshotIndex = Math.max(this.snapshotIndex, parseSnapName(file)?.index ?? 0);
       if (RECEIVED_DATABASE.test(file))
@@ -167,6 +180,17 @@ export class Remains implements Disposable {
       );
     this.wals.push({ path, wal, endLoss });
     return this.wals.at(-1)!;
+  }
+}
+
+function v2KeysOf(member: Parameters<typeof describeV2Keys>[0]): string | undefined {
+  try {
+    return describeV2Keys(member, { warn() {} });
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    // Without a readable raft snapshot, only the WAL can show them.
+    const { firstCustom } = member.wal.cluster;
+    return firstCustom && `${member.name} may have keys of the v2 API (${firstCustom})`;
   }
 }
 

@@ -1,9 +1,10 @@
-/** Edited backups among the inputs of a recovery. */
+/** Inputs that the result of a recovery cannot include: edited backups, v2 keys and later revisions. */
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
+import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit-changes.ts';
 import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
@@ -88,4 +89,17 @@ test('refuses two edits of one backup', async (t) => {
   const output = `${edited}.2`;
   await editDatabase(saved, { changes: { disableAuth: true }, output }, context);
   await assert.rejects(plan(edited, output), { code: 'agreement.cluster' });
+});
+
+test('reports the v2 keys of a member as a loss', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.append(v2Request.encode({ id: 1n, method: 'PUT', path: '/1/leader', val: 'x' }, { zeros: 'write' }));
+  assert.match((await plan(await member.directory())).losses[0]!.message, /v2 API \(PUT \/1\/leader\)/);
+});
+
+test('names the inputs whose revisions a restore of the result must exceed', async (t) => {
+  const { member, saved } = await history(t, EDITS['disarm']!);
+  const dataDir = await member.directory();
+  assert.deepEqual((await plan(dataDir, saved)).laterPaths, [dataDir]);
+  assert.deepEqual((await recover([saved], { until: { revision: 2 } }, context)).laterPaths, [saved]);
 });

@@ -1,0 +1,72 @@
+/** Finds the keys of the v2 API in a member. They lie in its raft snapshot and its WAL, and no backup holds them. */
+import { join } from 'node:path';
+import type { WarningLog } from '../bytes/staging.ts';
+import { ToolError } from '../errors.ts';
+import { parseSnapName } from '../format/snap/file.ts';
+import type { ClusterLog } from './cluster-log.ts';
+import type { EffectiveWal } from './effective-wal.ts';
+import type { Snap } from './member-state.ts';
+import { listSnapDir, readSnaps } from './snap-file.ts';
+import type { SnapPoint } from './start.ts';
+
+interface WalSummary {
+  /** Snapshot records in WAL order. */
+  records: readonly SnapPoint[];
+  commit: number;
+  cluster: ClusterLog;
+}
+
+export interface V2Data {
+  /** The .snap file that a server starts from, if any. */
+  snap: Snap | undefined;
+  /** The first few paths of v2 data in that file. */
+  storePaths: string[];
+  /** Number of later requests in the WAL that etcd 3.6 cannot read, and a description of the first. */
+  requestCount: number;
+  firstRequest: string | undefined;
+}
+
+/** Returns the v2 data of a member. Throws `snap.malformed` if the v2 store does not decode, and `io.` errors. */
+export function findV2Data(snapDir: string, wal: WalSummary, log: WarningLog): V2Data {
+  const snap = newestSnap(snapDir, wal, log);
+  if (snap && !snap.store)
+    throw new ToolError(
+      'snap.malformed',
+      `failed to recover v2store from snapshot: ${snap.name} does not decode`,
+    );
+  const requests = wal.cluster.customIndexes.filter((index) => index > (snap?.index ?? 0));
+  return {
+    snap,
+    storePaths: snap?.store?.customPaths ?? [],
+    requestCount: requests.length,
+    firstRequest: requests.length > 0 ? wal.cluster.firstCustom : undefined,
+  };
+}
+
+/** Returns a sentence on the v2 keys of the member `name`, or undefined if it has none. Throws like `findV2Data`. */
+export function describeV2Keys(
+  { name, snapDir, wal }: { name: string; snapDir: string; wal: EffectiveWal },
+  log: WarningLog,
+): string | undefined {
+  const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
+  const { storePaths, firstRequest } = findV2Data(
+    snapDir,
+    { records, commit: wal.commit, cluster: wal.cluster },
+    log,
+  );
+  const example = storePaths[0] ?? firstRequest;
+  return example && `${name} has keys of the v2 API (${example}), which a backup cannot hold`;
+}
+
+/** Returns the snapshot that a server starts from: the newest one with a committed record in the WAL. */
+function newestSnap(snapDir: string, { records, commit }: WalSummary, log: WarningLog): Snap | undefined {
+  const isRecorded = (name: string): boolean => {
+    const snap = parseSnapName(name);
+    return records.some(({ index, term }) => index === snap?.index && term === snap.term && index <= commit);
+  };
+  for (const name of listSnapDir(snapDir).filter(isRecorded)) {
+    const [snap] = readSnaps([join(snapDir, name)], log);
+    if (snap) return snap;
+  }
+  return undefined;
+}
