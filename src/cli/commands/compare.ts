@@ -11,7 +11,7 @@ export const compare = defineCommand({
   name: 'compare',
   summary: 'Compare members of a cluster and recommend one to keep',
   detail:
-    'Accepts data directories of stopped members, databases and backups. Verifies each input and hashes it at the highest common revision. If the hashes differ, reports the first divergent revision and its keys. Members also differ if they have different revisions at the same entry. One input is enough only if it is the only voter of its cluster. Then ranks the members: undamaged first, then those that agree with the majority, then by the most up-to-date WAL, as in a raft election. Exits with 0 if all are undamaged and agree, 1 if their data differs, 2 on failure and 3 on damage.',
+    'Accepts data directories of stopped members, databases and backups. Verifies each input and hashes it at the highest common revision. If the hashes differ, reports the first divergent revision and its keys. Members also differ if they have different revisions at the same entry. One directory alone passes only if it is the only voter of its cluster. Then ranks the members: undamaged first, then those that agree with the majority, then by the most up-to-date WAL, as in a raft election. Exits with 0 if all are undamaged and agree, 1 if their data differs, 2 on failure and 3 on damage.',
   operands: { usage: '<dir|file>...', min: 1, max: Infinity, upstream: 'own' },
   flags: {},
   isComparison: true,
@@ -27,19 +27,16 @@ async function run(call: CommandCall): Promise<Ending> {
   const print = choosePrinter(call);
   const { compareMembers } = await import('../../ops/inspect/compare.ts');
   const report = await compareMembers(call.operands, await call.context());
-  const isAlone = report.members.length === 1;
-  if (isAlone && report.members[0]!.damageCount === 0 && !report.completeness?.isComplete)
-    throw new UsageError(
-      'usage.arguments',
-      `compare needs a second input: ${call.operands[0]} is not a whole cluster`,
-    );
+  if (report.members.length === 1 && !report.members[0]!.kind.endsWith(' directory'))
+    throw new UsageError('usage.arguments', 'compare needs a second input');
   if (format === 'simple') writeReport(compareText(report));
   else print(format === 'json' ? compareDocument(report) : comparisonEntries(report));
   return endingOf(report);
 }
 
-function endingOf({ members, clusters, agreement }: CompareReport): Ending {
+function endingOf({ members, clusters, agreement, completeness }: CompareReport): Ending {
   if (members.some(({ damageCount }) => damageCount > 0)) return 'damage';
+  if (members.length === 1) return completeness?.isComplete ? 'good' : 'failed';
   const isSame = clusters.length === 1 && agreement?.groups.length === 1 && agreement.leftOut.length === 0;
-  return isSame || members.length === 1 ? 'good' : 'different';
+  return isSame ? 'good' : 'different';
 }

@@ -11,7 +11,7 @@ import { SHARED_FLAGS } from '../shared-flags.ts';
 const FLAGS = {
   'data-dir': SHARED_FLAGS['data-dir'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
-  'target-version': SHARED_FLAGS['target-version'],
+  'target-version': { ...SHARED_FLAGS['target-version'], words: ['3.5', '3.6', '3.7'] },
   force: { kind: 'boolean', text: 'Continue even if the migration or the target etcd would reject the data' },
   'dry-run': SHARED_FLAGS['dry-run'],
   'fix-cluster-version': {

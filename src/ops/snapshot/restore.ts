@@ -29,6 +29,7 @@ import {
   type NewClusterOptions,
   planNewCluster,
   requestedBump,
+  takesMembers,
 } from './restore/cluster.ts';
 import {
   copyFile,
@@ -161,8 +162,7 @@ async function restoreBackup(
   const began = performance.now();
   const { path } = backup;
   // Like etcdutl, check the flags and the target before the input, unless the input has to name the members.
-  const needsMembers = 'allMembers' in options.target && options.initialCluster === undefined;
-  const given = needsMembers ? undefined : await planTargets(path, options, context);
+  const given = takesMembers(options) ? undefined : await planTargets(path, options, context);
   const digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
   try {
     const database = openDatabase(path);
@@ -299,6 +299,8 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
       isKubernetes: plan.isKubernetes,
       lacksToken: isOneOfSeveral && options.token === undefined,
       lacksBump: isOneOfSeveral && options.bump === undefined,
+      isRewound: options.until !== undefined && options.bump === undefined && !bump,
+      hasUnconfirmedMembers: takesMembers(options) && facts.version === '3.4' && cluster.members.length > 1,
       isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && isDirectory(plan.original.path),
     },
     targetVersion,

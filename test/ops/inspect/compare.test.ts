@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
+import { lockExclusive } from '../../../src/bytes/lock.ts';
 import { compareText } from '../../../src/cli/print/compare.ts';
 import type { Context } from '../../../src/ops/context.ts';
 import { plainContext } from '../../../src/ops/context.ts';
@@ -11,7 +12,7 @@ import { commit, hurry } from '../../check/writer.ts';
 import { buildDatabase, compactedAt, type Pair, put } from '../../store/database-builder.ts';
 import { fixture, VERSIONS } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
-import { SimulatedMember } from '../../support/simulated-member.ts';
+import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
 const folder = scratch({ after });
@@ -135,4 +136,12 @@ describe('members with equal hashes at their common revision', () => {
     assert.equal(await groupCount(await memberWith(t, 3), await memberWith(t, 2, 2)), 2);
     assert.equal(await groupCount(await memberWith(t, 3), await memberWith(t, 1)), 1);
   });
+});
+
+test('does not promise every acknowledged write while a member runs', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  assert.equal((await compare([dataDir])).completeness?.isComplete, true);
+  const lock = await lockExclusive(databasePath(dataDir), { timeoutMs: 10_000 });
+  t.after(() => lock.release());
+  assert.equal((await compare([dataDir])).completeness?.isComplete, false);
 });

@@ -18,6 +18,8 @@ export interface LogPlace {
 }
 
 export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 'verdict' | 'damageCount'> {
+  /** Whether a server has the database open. */
+  isRunning: boolean;
   /** First finding, if the member is damaged. */
   damage: Finding | undefined;
   /** Member id. Undefined for a backup, which does not record it. */
@@ -69,6 +71,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     verdict,
     damageCount,
     damage,
+    isRunning: input.isLocked(),
     memberId,
     clusterId,
     name: members.find(({ id }) => id === memberId)?.name ?? '',

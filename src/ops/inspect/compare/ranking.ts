@@ -113,6 +113,8 @@ export function judgeCompleteness(
 ): { isComplete: boolean; reason: string } | undefined {
   const [best, ...others] = ranking.map(({ member }) => member);
   if (!best?.last || best.voterIds.length === 0) return undefined;
+  const running = [best, ...others].find(({ isRunning }) => isRunning);
+  if (running) return { isComplete: false, reason: `etcd is running on ${running.path}` };
   const last = best.last;
   const ahead = others.find((member) => member.last && comparePlaces(member.last, last) > 0);
   if (ahead) {

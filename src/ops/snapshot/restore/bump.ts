@@ -6,15 +6,14 @@ import { latin1 } from '../../../bytes/order.ts';
 import { Pacer } from '../../../bytes/pacer.ts';
 import type { Source } from '../../../bytes/source.ts';
 import { isDataError } from '../../../check/base.ts';
-import { CorruptError, ToolError, UsageError } from '../../../errors.ts';
-import { highestIndex, listSegments, LogReader } from '../../../format/wal/log.ts';
+import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
+import { BoltFile } from '../../../format/bolt/file.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
-import { assertUnchanged, openDatabase } from '../../../store/database.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { Context } from '../../context.ts';
 import { openRemnant } from '../../recovery/open-remnant.ts';
-import { readFacts } from './source.ts';
+import { newestRevision } from './source.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;
@@ -47,7 +46,7 @@ interface BumpInputs {
   oldDataDirs?: readonly string[] | undefined;
 }
 
-/** Computes the bump. Throws `CorruptError` or an `io.` error if an old directory shows no revision. */
+/** Computes the bump. Throws if an old directory is missing, is not etcd's, or is in use. */
 export async function planBump(
   bump: number | 'auto',
   { revision, original, oldDataDirs = [] }: BumpInputs,
@@ -67,59 +66,42 @@ export async function planBump(
 }
 
 async function readOldDirectory(path: string, context: Context): Promise<OldRevision> {
-  try {
-    using input = await openRemnant(path, {}, context);
-    return await input.finish(readOldRevision(input));
-  } catch (error) {
-    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-    const Kind = error instanceof CorruptError ? CorruptError : ToolError;
-    throw new Kind(error.code, `cannot read the last revision from ${path}: ${error.message}`, {
-      ...(error.where ? { where: error.where } : {}),
-      hint: 'pass another data directory of the old cluster; if none is left, use --bump-revision auto instead',
-      cause: error,
+  using input = await openRemnant(path, {}, context);
+  // This also rejects a path that is not etcd's, which would otherwise count as damaged.
+  if (input.isLocked())
+    throw new RefusedError('lock.held', `cannot read the last revision of ${path}: etcd is running on it`, {
+      hint: 'stop etcd on every host first',
     });
-  }
+  return await input.finish(readOldRevision(input));
 }
 
-/** Reads the revision of the database, and counts one more for each later entry. A damaged input is recovered. */
+/** Trusts only an undamaged input. A recovery finds what is left of any other. */
 async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   const { name: path, context } = input;
-  try {
-    input.assertSound();
-    const { database: file, walDir } = input.files;
-    const database = openDatabase(file);
-    try {
-      const { state, revision } = readFacts(database, { isQuick: false });
-      const { consistentIndex = 0 } = state;
-      const wal = walDir === undefined ? undefined : await readIndexes(walDir, context);
-      assertUnchanged(database);
-      // A database that does not fit its WAL was lost or replaced, and may lack the bump of an earlier restore.
-      if (!wal || (wal.snapshotIndex <= consistentIndex && consistentIndex <= wal.lastIndex)) {
-        const unapplied = Math.max(0, (wal?.lastIndex ?? 0) - consistentIndex);
-        return { path, revision: revision + unapplied, isLowerBound: false };
-      }
-    } finally {
-      database.close();
-    }
-  } catch (error) {
+  const ignoreDamage = (error: unknown): undefined => {
     if (!isDataError(error)) throw error;
-  }
+  };
+  const highest = await readUndamaged(input).catch(ignoreDamage);
+  if (highest !== undefined) return { path, revision: highest, isLowerBound: false };
   const { recoverOpened } = await import('../../recovery/recover.ts');
-  const { revision, isComplete } = await recoverOpened([input], { keepsTail: true }, context);
-  return { path, revision, isLowerBound: !isComplete };
+  const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
+  return { path, revision: plan?.revision ?? 1, isLowerBound: !plan?.isComplete };
 }
 
-async function readIndexes(
-  walDir: string,
-  { signal }: Context,
-): Promise<{ lastIndex: number; snapshotIndex: number }> {
-  const pacer = new Pacer({ signal });
-  const reader = new LogReader(listSegments(walDir).segments);
-  for (const event of reader.events()) {
-    if (event.kind === 'entry' && pacer.isDue()) await pacer.yieldIfDue();
+/** Returns the revision of the database, plus one for each later entry. Returns undefined for a file, or for damage. */
+async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
+  const pacer = new Pacer({ signal: input.context.signal });
+  input.assertSound();
+  if (input.files.walDir === undefined) return undefined;
+  const base = await input.openBase({ pacer });
+  try {
+    const { kind, loss, database, schema, wal } = base;
+    if (kind !== 'database' || loss !== undefined) return undefined;
+    const revision = Math.max(1, newestRevision(new BoltFile(database.source)));
+    return revision + Math.max(0, wal.lastIndex - (schema.consistentIndex ?? 0));
+  } finally {
+    base.close();
   }
-  const snapshotIndex = highestIndex(reader.snapshots.map(({ snapshot }) => snapshot));
-  return { lastIndex: Math.max(reader.lastIndex ?? 0, snapshotIndex), snapshotIndex };
 }
 
 /** Keys of a Kubernetes API server with the default `--etcd-prefix`, and its values under any prefix. */

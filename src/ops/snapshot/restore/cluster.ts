@@ -64,6 +64,11 @@ export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: New
   return 'allMembers' in target || new Set(entries.map((entry) => entry.split('=')[0])).size <= 1;
 }
 
+/** Returns whether the members are those of the input. */
+export function takesMembers({ target, initialCluster }: NewClusterOptions): boolean {
+  return 'allMembers' in target && initialCluster === undefined;
+}
+
 /** Returns whether the random token and the bump of Kubernetes data are the defaults. */
 export function hasOwnDefaults(options: NewClusterOptions): boolean {
   return !options.isCompatible && isWholeCluster(options);
@@ -126,9 +131,12 @@ export function initialClusterOf(
   const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
   const rowless = isRaftKnown ? inRaft.filter((id) => members.every((member) => member.id !== id)) : [];
   const problems = rowless.map((id) => `member ${formatId(id)} has no row`);
-  const entries: string[] = [];
+  const entries = new Set<string>();
   for (const { id, name, peerUrls, isLearner } of members) {
-    const isUnique = members.filter((other) => other.name === name).length === 1;
+    // After a restore with a new token, etcd 3.4 has two rows for each member.
+    const isUnique = members.every(
+      (other) => other.name !== name || other.peerUrls.join() === peerUrls.join(),
+    );
     const isNamed = isUnique && isDirectoryName(name) && /^[^,=\p{Cc}]+$/u.test(name);
     const label = `member ${isNamed ? name : formatId(id)}`;
     if (!isNamed) problems.push(`${label} has no usable name`);
@@ -136,16 +144,16 @@ export function initialClusterOf(
     if (isLearner && !learners.includes(name)) problems.push(`${label} is listed as a learner`);
     if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
     const urls = peerUrls.length > 0 ? peerUrls : ['URL'];
-    entries.push(...urls.map((url) => `${isNamed ? name : `NAME-OF-${formatId(id)}`}=${url}`));
+    for (const url of urls) entries.add(`${isNamed ? name : `NAME-OF-${formatId(id)}`}=${url}`);
   }
   if (members.length === 0) problems.push('it lists no member');
-  if (problems.length === 0) return entries.sort().join(',');
+  if (problems.length === 0) return [...entries].sort().join(',');
 
   const unknown = members.length === 0 ? ['NAME=URL'] : rowless.map((id) => `NAME-OF-${formatId(id)}=URL`);
   const hasLearner = members.some(({ isLearner }) => isLearner);
   const hint = [
     `correct the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}:`,
-    `  ${commandLine} --initial-cluster ${argument([...entries.sort(), ...unknown].join(','))}`,
+    `  ${commandLine} --initial-cluster ${argument([...entries, ...unknown].sort().join(','))}`,
   ];
   throw new UsageError(
     'restore.membership',

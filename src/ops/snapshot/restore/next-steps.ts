@@ -84,6 +84,10 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     if (others.length > 0)
       steps.push({ text: `restore the same input on the hosts of ${others.join(', ')}`, commands: [] });
   }
+  steps.push({
+    text: 'if etcd is configured with --wal-dir, replace its files with those of the new WAL',
+    commands: [],
+  });
   const commands = locals.map((member) => startCommand(member, restored));
   const tls = commands.some((command) => command.includes('https://')) ? ', with its TLS flags' : '';
   return [...steps, { text: `start etcd${everywhere}${tls}`, commands }];

@@ -18,6 +18,10 @@ export interface Choices {
   lacksToken: boolean;
   lacksBump: boolean;
   isDirectoryPerHost: boolean;
+  /** Whether the input was restored to an earlier point, and no bump was chosen. */
+  isRewound: boolean;
+  /** Whether several members were taken from rows that no raft configuration confirms. */
+  hasUnconfirmedMembers: boolean;
 }
 
 /** Returns notes on the token and the revision that the restore chose. */
@@ -51,6 +55,10 @@ export function choiceWarnings(choices: Choices, bump: Bump | undefined): string
       'the revision is not raised, so clients such as Kubernetes can see it decrease',
       `pass --bump-revision ${BUMP_MARGIN} --mark-compacted on every host, or use --all-members`,
     );
+  if (choices.isRewound)
+    warnings.push('clients will see the revision decrease; --bump-revision auto prevents that');
+  if (choices.hasUnconfirmedMembers)
+    warnings.push('check the members: etcd 3.4 also lists those from before an earlier restore');
   if (choices.isDirectoryPerHost)
     warnings.push('restore every member from this same directory: those of other members hold other data');
   return warnings;

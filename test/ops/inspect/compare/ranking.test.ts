@@ -13,6 +13,7 @@ function member(id: bigint, over: Partial<ComparedMember> = {}): ComparedMember 
     verdict: 'GOOD',
     damageCount: 0,
     damage: undefined,
+    isRunning: false,
     memberId: id,
     clusterId: 7n,
     name: '',

@@ -2,15 +2,14 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { lockExclusive } from '../../../../src/bytes/lock.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../../src/ops/snapshot/restore/bump.ts';
 import { hashKV } from '../../../../src/ops/inspect/hashkv.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
-import { buildDatabase } from '../../../store/database-builder.ts';
 import { readDatabaseRows } from '../../../support/database-rows.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';
-import { fixture, unpacked } from '../../../support/fixtures.ts';
-import { appendTo, editRows } from '../../../support/member-copy.ts';
+import { fixture, readFixture, unpacked } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';
 
 /** Returns a data directory whose database is about 15 revisions behind its WAL, which reaches revision 25. */
@@ -101,25 +100,21 @@ describe('a bump from an old data directory', () => {
     }
   });
 
-  test('exceeds an earlier bump that a lost database hides', async (t) => {
-    const [dir, revision] = await restore(t, { bump: 'auto' });
-    writeFileSync(database(dir), buildDatabase({ records: [] }));
-    await editRows(dir, 'meta', {
-      consistent_index: new Uint8Array(8),
-      term: undefined,
-      storageVersion: undefined,
-    });
-    appendTo(dir, (writer) => writer.state({ term: 2, vote: 0n, commit: 9 }));
-    const { newRevision, old } = (await auto(19, dir))!;
-    assert.ok(old[0]!.isLowerBound && newRevision > revision + 1e9);
+  test('exceeds an earlier bump that a lost or replaced database hides', async (t) => {
+    const replaced = (dir: string): void => writeFileSync(database(dir), readFixture('snap/snap-3.6.db'));
+    for (const damage of [replaced, (dir: string) => rmSync(database(dir))]) {
+      const [dir, revision] = await restore(t, { bump: 'auto' });
+      damage(dir);
+      const { newRevision, old } = (await auto(19, dir))!;
+      assert.ok(old[0]!.isLowerBound && newRevision > revision + 1e9);
+    }
   });
 
-  test('fails if the directory shows no revision', async (t) => {
-    const removed = (path: string) => (dir: string) => rmSync(join(dir, path), { recursive: true });
-    for (const damage of [removed('member/snap/db'), removed('member'), removed('.')]) {
-      const [dir] = await restore(t, { bump: 'auto' });
-      damage(dir);
-      await assert.rejects(auto(19, dir), { message: /^cannot read the last revision from / });
-    }
+  test('fails if the directory is missing, empty or in use', async (t) => {
+    await assert.rejects(auto(19, join(scratch(t), 'none')), { code: 'io.not-found' });
+    await assert.rejects(auto(19, scratch(t)), { code: 'kind.unknown' });
+    const [dir] = await restore(t, { bump: 'auto' });
+    const lock = await lockExclusive(database(dir), { timeoutMs: 10_000 });
+    await assert.rejects(auto(19, dir), { code: 'lock.held' }).finally(() => lock.release());
   });
 });

@@ -103,9 +103,10 @@ describe('the members of an input', () => {
     );
   };
 
-  test('are accepted with a named learner, and with the raft configuration that etcdutl leaves', () => {
+  test('are accepted with a named learner, and with the traces of an earlier restore', () => {
     const both = 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380';
     assert.equal(listed([b, a], [8n, 9n]), both);
+    assert.equal(listed([b, a, { ...a, id: 7n }]), both);
     assert.equal(listed([a, { ...b, isLearner: true }], undefined, ['b']), both);
   });
 
