@@ -189,11 +189,14 @@ for (const version of BUILT_VERSIONS) {
           const hosts = await newHosts(scratch(t), ['a', 'b', 'c']);
           for (const host of hosts) {
             host.version = version;
+            // etcd 3.5 would start from a new database and an old WAL without an error.
+            if (version === '3.5') host.separateWal();
             host.options = { ...host.options, unsafeNoFsync: false, args: [...host.options.args!, ...args] };
           }
           let writer: Writer | undefined;
           try {
             await Promise.all(hosts.map((host) => host.start()));
+            for (const host of hosts) await host.linkWal();
             await writeDeletable(hosts[0]!);
             writer = new Writer(hosts, await procedure.cause(hosts[0]!));
             for (const host of hosts) await writer.progress(host);

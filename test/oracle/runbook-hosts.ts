@@ -50,6 +50,7 @@ export class Host {
       OTHERS: [...cluster.keys()].flatMap((other) => (other === name ? [] : `${other}=${other}`)).join(' '),
       BACKUPS: join(this.home, 'backups'),
       DATA_DIR: dataDir,
+      WAL_DIR: '',
       OWNER: `${userInfo().uid}:${userInfo().gid}`,
       ENV_FILE: join(this.home, 'etcd.env'),
       ETCDCTL_ENDPOINTS: `http://127.0.0.1:${ports.client}`,
@@ -61,6 +62,20 @@ export class Host {
   get etcd(): EtcdServer {
     assert.ok(this.server, 'etcd was never started');
     return this.server;
+  }
+
+  /** Adds a separate WAL directory to the settings. Call it before the first start. */
+  separateWal(): void {
+    const walDir = join(this.home, 'wal');
+    this.variables['WAL_DIR'] = walDir;
+    this.options = { ...this.options, args: [...this.options.args!, `--wal-dir=${walDir}`] };
+  }
+
+  /** Runs the step of hosts.md for a separate WAL directory. */
+  async linkWal(): Promise<void> {
+    const page = readFileSync(join(RUNBOOKS, 'hosts.md'), 'utf8');
+    const { code, output } = await this.shell(/^if .* ln -s .*$/m.exec(page)![0]);
+    assert.equal(code, 0, output);
   }
 
   /** Starts etcd with the settings in `ENV_FILE`, and waits until it is healthy. */
@@ -168,11 +183,11 @@ function prelude(home: string): string {
     'systemctl() { echo "$*" >&3; read -r code <&3; return "$code"; }',
     // A path on another host lies in the home of that host.
     'remote() { case $1 in *:*) echo "../${1%%:*}${1#*:"$PWD"}" ;; *) echo "$1" ;; esac; }',
-    'scp() { cp "$1" "$(remote "$2")" "$(remote "$3")"; }',
+    'scp() { cp -L "$1" "$(remote "$2")" "$(remote "$3")"; }',
     // The real command would wait for the writes of all other tests.
     'sync() { :; }',
     'kubectl() { [ "$1 $2" = "apply -f" ] && cat "$3"/* > applied.yaml; }',
-    ...page.match(/^\w+_members?\(\) \{$.*?^\}$/gms)!,
+    ...page.match(/^(?:put_aside|\w+_members?)\(\) \{$.*?^\}$/gms)!,
     ...systemd.match(/^\w+_etcd\(\).*$/gm)!,
     '',
   ].join('\n');

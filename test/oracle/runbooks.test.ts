@@ -275,8 +275,13 @@ async function lostRootPassword(book: Runbook, [host]: Hosts): Promise<void> {
   book.observe(await fail(host, 'etcdctl --user root:guess get key'));
   book.observe(await fail(host, 'etcdctl get key'));
 
-  await book.run('1a 2a 3a 4a', [host], { input: 'new-secret\n' });
-  await book.run('4b', [host], { input: 'new-secret\n' });
+  // The second run finds the files of the first, and each run repeats its restore.
+  for (const password of ['other', 'new-secret']) {
+    await book.run('1a 2a 3a 4a 4a', [host], { input: `${password}\n` });
+    await book.run('4b', [host], { input: `${password}\n` });
+    await ask({ ...host.etcd, user: `root:${password}` }, ['put', password, 'v']);
+    keys[password] = digestOf('v');
+  }
   await assertServes([{ ...host.etcd, user: 'root:new-secret' }], keys);
   assert.match(await fail(host, 'etcdctl --user root:forgotten get key'), /authentication failed/);
 }
