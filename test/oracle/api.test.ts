@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
 import { runTool, succeeded } from './etcd.ts';
 import type { EtcdServer } from './etcd.ts';
+import { untilStorageVersion } from './healthy.ts';
 import { isOurs, startBoth, subjectSkip as skip } from './subject.ts';
 
 const DIFFERENCES_SHOWN = 8;
@@ -90,6 +91,9 @@ for (const { area, args } of FLAGS) {
   const name = `answers are etcd's: ${[area, ...args].join(' ')}`;
   test(name, { skip }, async (t) => {
     const servers = await startBoth(t, scratch(t), { args });
+    // etcd writes its storage version some time after its start, and this area reports it.
+    const { version } = servers.real;
+    if (area === 'maintenance' && version !== '3.5') await untilStorageVersion(servers.real, `${version}.0`);
     const [real, subject] = await Promise.all([answers(area, servers.real), answers(area, servers.subject)]);
     assert.ok(real.length >= AREAS[area]!, `only ${real.length} answers`);
     const found = differences(real, subject);
