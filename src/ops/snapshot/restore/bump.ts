@@ -104,23 +104,38 @@ async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
   }
 }
 
-/** Keys of a Kubernetes API server with the default `--etcd-prefix`, and its values under any prefix. */
-const KUBERNETES_KEY = /^(?:\/registry\/|compact_rev_key$)/;
-const KUBERNETES_VALUE = /^k8s(?:\0|:enc:)/;
-const PROBE_SIZE = 16;
+/** Starts of the keys of an API server with the default `--etcd-prefix`, and of its values under any prefix. */
+const KEY_START = '/registry/';
+const VALUE_STARTS = ['k8s\0', 'k8s:enc:'];
+const SEARCH_CHUNK_SIZE = 256 << 10;
+
+/** Returns whether one of the texts occurs anywhere in the file. This is much faster than reading the records. */
+async function containsAny(source: Source, texts: readonly string[], pacer: Pacer): Promise<boolean> {
+  const overlap = Math.max(...texts.map(({ length }) => length));
+  const buffer = Buffer.allocUnsafe(SEARCH_CHUNK_SIZE + overlap);
+  for (let offset = 0; offset < source.size; offset += SEARCH_CHUNK_SIZE) {
+    const chunk = buffer.subarray(0, Math.min(buffer.length, source.size - offset));
+    source.readInto(offset, chunk);
+    if (texts.some((text) => chunk.includes(text))) return true;
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return false;
+}
 
 /** Returns whether any record is of a Kubernetes API server. Stops at the first one, and at damage. */
 export async function hasKubernetesData(source: Source, pacer: Pacer): Promise<boolean> {
+  if (!(await containsAny(source, [KEY_START, ...VALUE_STARTS], pacer))) return false;
   let isFound = false;
   try {
     await eachRecord(
       new BoltView(source),
       { pacer },
       ({ keyStart, keyEnd, valueStart, valueEnd }, { value }) => {
-        const probe = (start: number, end: number): string =>
-          latin1(value.subarray(start, Math.min(end, start + PROBE_SIZE)));
+        const startsWith = (from: number, to: number, text: string): boolean =>
+          latin1(value.subarray(from, Math.min(to, from + text.length))) === text;
         isFound =
-          KUBERNETES_KEY.test(probe(keyStart, keyEnd)) || KUBERNETES_VALUE.test(probe(valueStart, valueEnd));
+          startsWith(keyStart, keyEnd, KEY_START) ||
+          VALUE_STARTS.some((text) => startsWith(valueStart, valueEnd, text));
         return !isFound;
       },
     );
