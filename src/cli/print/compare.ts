@@ -1,6 +1,7 @@
 /** Formats the report of `compare`: each member, the comparison of their data, and the member to keep. */
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
+import type { Conflict } from '../../ops/inspect/compare/conflicts.ts';
 import type { ComparedMember } from '../../ops/inspect/compare/member.ts';
 import type { DivergentKey } from '../../ops/inspect/compare/divergence.ts';
 import type { RecordChange } from '../../ops/inspect/compare/records.ts';
@@ -33,6 +34,7 @@ export function compareText(report: CompareReport): string {
   }
   if (agreement) text += agreementText(agreement);
   else if (members.length > 1) text += 'No two members share a revision, so their data cannot be compared\n';
+  text += report.conflicts.map(conflictText).join('');
   text += divergences.map(divergenceText).join('');
   const best = ranking.filter(({ rank }) => rank === 1).map(({ member }) => member);
   text += `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}\n`;
@@ -78,17 +80,21 @@ function clusterText({ clusterId, knownIds }: ComparedMember): string {
     : `the cluster of ${knownIds.map((id) => id.toString(16)).join(', ')}`;
 }
 
-function agreementText(agreement: Agreement): string {
-  const { revision, compactRevision, isAsServed, groups, conflicts, leftOut } = agreement;
+function agreementText({ revision, compactRevision, isAsServed, groups, leftOut }: Agreement): string {
   const [first, ...others] = groups;
   let text = `Data at revision ${revision}${isAsServed ? '' : `, as if all were compacted at ${compactRevision}`}\n`;
   if (first) text += line('same', `${listed(first.members)}: hash ${first.hash}`);
   for (const { hash, members } of others) text += line('other', `${listed(members)}: hash ${hash}`);
   if (leftOut.length > 0) text += line('unknown', listed(leftOut));
-  const position = ({ path, revision: own, applied }: ComparedMember): string =>
-    `${path} has revision ${own} at entry ${applied!.index}`;
-  for (const [a, b] of conflicts) text += line('differ', `${position(a)}, but ${position(b)}`);
   return text;
+}
+
+function conflictText({ members, kind }: Conflict): string {
+  if (kind === 'entries') return line('differ', `the WALs of ${listed(members)} hold different entries`);
+  const positions = members.map(
+    ({ path, revision, applied }) => `${path} has revision ${revision} at entry ${applied!.index}`,
+  );
+  return line('differ', positions.join(', but '));
 }
 
 function divergenceText({ from, member, divergence }: MemberDivergence): string {
@@ -173,10 +179,13 @@ export function compareDocument(report: CompareReport): Report {
                 compactRevision: agreement.compactRevision,
                 isAsServed: agreement.isAsServed,
                 groups: agreement.groups.map((group) => ({ hash: group.hash, paths: paths(group.members) })),
-                conflicts: agreement.conflicts.map(paths),
                 unknown: paths(agreement.leftOut),
               }
             : null,
+        },
+        {
+          json: 'conflicts',
+          value: report.conflicts.map(({ kind, members: pair }) => ({ kind, paths: paths(pair) })),
         },
         { json: 'partings', value: divergences.map(divergenceValue) },
         { json: 'completeness', value: completeness ?? null },

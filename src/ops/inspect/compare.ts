@@ -4,6 +4,7 @@ import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import type { Context } from '../context.ts';
 import { type Agreement, findAgreement } from './compare/agreement.ts';
+import { type Conflict, findConflicts } from './compare/conflicts.ts';
 import { type ComparedMember, examineMember, type OpenMember } from './compare/member.ts';
 import { findDivergence, type Divergence } from './compare/divergence.ts';
 import type { RecordRange } from './compare/records.ts';
@@ -21,6 +22,8 @@ export interface CompareReport {
    * best-ranked member that was hashed.
    */
   divergences: MemberDivergence[];
+  /** Pairs of undamaged members that cannot be of one history. */
+  conflicts: Conflict[];
   /** Members from best to worst. Empty if there are several clusters. */
   ranking: RankedMember[];
   /** Whether the best-ranked member has every acknowledged write. Undefined if there is no WAL to decide this from. */
@@ -54,12 +57,27 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
   const open: OpenMember = (member) => openDatabase(inputs[members.indexOf(member)]!.files.database);
   const clusters = clustersOf(members);
   if (clusters.length > 1) {
-    return { members, clusters, agreement: undefined, divergences: [], ranking: [], completeness: undefined };
+    return {
+      members,
+      clusters,
+      agreement: undefined,
+      conflicts: [],
+      divergences: [],
+      ranking: [],
+      completeness: undefined,
+    };
   }
-  const agreement = await findAgreement(members, open, context);
+  const conflicts = await findConflicts(members, inputs);
+  const agreement = await findAgreement(members, conflicts, open, context);
   const ranking = rankMembers(members, agreement);
   const divergences = agreement ? await findDivergences(agreement, ranking, open, context) : [];
-  return { members, clusters, agreement, divergences, ranking, completeness: judgeCompleteness(ranking) };
+  const versions = agreement?.groups.filter((group) =>
+    group.members.some(({ damageCount }) => damageCount === 0),
+  );
+  const completeness = judgeCompleteness(ranking, {
+    isSplit: conflicts.length > 0 || (versions?.length ?? 0) > 1,
+  });
+  return { members, clusters, agreement, conflicts, divergences, ranking, completeness };
 }
 
 /**

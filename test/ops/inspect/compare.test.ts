@@ -129,6 +129,19 @@ describe('members with equal hashes at their common revision', () => {
     );
   });
 
+  test('differ, without a promise about writes, if their WALs hold different entries', async (t) => {
+    const forked = await SimulatedMember.start(t);
+    forked.apply(write, { leaseGrant: { id: 1n, ttl: 60n } });
+    const { conflicts, agreement, completeness } = await compare([
+      await forked.directory(),
+      await memberWith(t, 3, 3),
+    ]);
+    assert.deepEqual(
+      [conflicts[0]?.kind, agreement?.groups.length, completeness?.isComplete],
+      ['entries', 2, false],
+    );
+  });
+
   test('differ if the entries between them cannot lead from one revision to the other', async (t) => {
     const groupCount = async (...paths: string[]): Promise<number> =>
       (await compare(paths)).agreement!.groups.length;

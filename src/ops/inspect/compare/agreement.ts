@@ -1,12 +1,13 @@
 /**
  * Groups members with identical data by hashing each at the highest revision they have in common. Equal hashes say
- * nothing about later revisions, so the members of a group must also have revisions that fit their entries.
+ * nothing about later revisions, so the members of a group must also be free of conflicts.
  */
 import { Pacer } from '../../../bytes/pacer.ts';
 import { CorruptError } from '../../../errors.ts';
 import { assertUnchanged } from '../../../store/database.ts';
 import { hashKv } from '../../../store/mvcc/hash.ts';
 import type { Context } from '../../context.ts';
+import type { Conflict } from './conflicts.ts';
 import { type ComparedMember, type OpenMember } from './member.ts';
 
 export interface Agreement {
@@ -20,8 +21,6 @@ export interface Agreement {
   isAsServed: boolean;
   /** Groups of members with identical data, largest first. */
   groups: HashGroup[];
-  /** Pairs of members that have equal hashes, but cannot have applied the same entries in the same way. */
-  conflicts: Array<[ComparedMember, ComparedMember]>;
   /** Members that lack the revision or whose records are unreadable. */
   leftOut: ComparedMember[];
 }
@@ -34,6 +33,7 @@ export interface HashGroup {
 /** Groups members by hash. Returns undefined if no two members have a revision in common. */
 export async function findAgreement(
   members: readonly ComparedMember[],
+  conflicts: readonly Conflict[],
   open: OpenMember,
   context: Context,
 ): Promise<Agreement | undefined> {
@@ -45,34 +45,21 @@ export async function findAgreement(
   const isAsServed = holders.every((member) => member.compactRevision === compactRevision);
 
   const groups: HashGroup[] = [];
-  const conflicts: Agreement['conflicts'] = [];
   for (const member of holders) {
     const options = { revision, compactRevision: isAsServed ? undefined : compactRevision };
     const hash = await hashOf(member, options, open, context);
     if (hash === undefined) continue;
-    const equal = groups.filter((one) => one.hash === hash);
-    const conflictIn = (group: HashGroup): ComparedMember | undefined =>
-      group.members.find((other) => hasConflict(member, other));
-    const group = equal.find((one) => !conflictIn(one));
+    const opponents = conflicts.flatMap((one) => (one.members.includes(member) ? one.members : []));
+    const group = groups.find(
+      (one) => one.hash === hash && !one.members.some((other) => opponents.includes(other)),
+    );
     if (group) group.members.push(member);
     else groups.push({ hash, members: [member] });
-    if (!group && equal[0]) conflicts.push([conflictIn(equal[0])!, member]);
   }
   groups.sort((a, b) => b.members.length - a.members.length);
   const hashed = new Set(groups.flatMap((group) => group.members));
   const leftOut = members.filter((member) => !hashed.has(member));
-  return { revision, compactRevision, isAsServed, groups, conflicts, leftOut };
-}
-
-/** Returns whether two members break the rule that an entry adds no revision or one, and the same on every member. */
-function hasConflict(a: ComparedMember, b: ComparedMember): boolean {
-  if (!a.applied || !b.applied || a.damageCount > 0 || b.damageCount > 0) return false;
-  const entryCount = b.applied.index - a.applied.index;
-  if (entryCount < 0) return hasConflict(b, a);
-  // A backup may be from before a restore, which numbers the entries anew.
-  if (entryCount > 0 && !(a.last && b.last)) return false;
-  const revisionCount = b.revision - a.revision;
-  return revisionCount < 0 || revisionCount > entryCount;
+  return { revision, compactRevision, isAsServed, groups, leftOut };
 }
 
 const holds = (member: ComparedMember, revision: number): boolean =>

@@ -106,13 +106,15 @@ function describePlace(member: ComparedMember, members: readonly ComparedMember[
 
 /**
  * Reports whether the best-ranked member has every acknowledged write. Returns undefined if that member has no WAL or
- * its voters are unknown.
+ * its voters are unknown. `isSplit` means that undamaged members have different data or entries.
  */
 export function judgeCompleteness(
   ranking: readonly RankedMember[],
+  { isSplit = false } = {},
 ): { isComplete: boolean; reason: string } | undefined {
   const [best, ...others] = ranking.map(({ member }) => member);
   if (!best?.last || best.voterIds.length === 0) return undefined;
+  if (isSplit) return { isComplete: false, reason: 'the members differ, and each may have accepted writes' };
   const running = [best, ...others].find(({ isRunning }) => isRunning);
   if (running) return { isComplete: false, reason: `etcd is running on ${running.path}` };
   const last = best.last;

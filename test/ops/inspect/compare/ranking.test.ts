@@ -38,7 +38,7 @@ const damaged = {
 
 function agreement(...groups: ComparedMember[][]): Agreement {
   const hashed = groups.map((members, hash) => ({ hash, members }));
-  return { revision: 80, compactRevision: -1, isAsServed: true, groups: hashed, conflicts: [], leftOut: [] };
+  return { revision: 80, compactRevision: -1, isAsServed: true, groups: hashed, leftOut: [] };
 }
 
 const paths = (members: readonly ComparedMember[], data?: Agreement): string[] =>
