@@ -10,16 +10,14 @@ import type { Client } from '../../client/client.ts';
 import { grantLease, hasLease, inParts, isTooLarge, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, type Finding, ToolError, UsageError } from '../../errors.ts';
-import { checkDigest } from '../../format/backup/trailer.ts';
 import { formatId } from '../../format/ids.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
-import { startDigest } from '../../store/database.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import type { Context } from '../context.ts';
-import { readState, type State, type StateOptions } from '../inspect/state.ts';
+import { readState, type StateOptions } from '../inspect/state.ts';
 import { REPLACED_LEASE_TTL } from '../recovery/small-buckets.ts';
 import { type GuardOptions, isWrite, type KeysPreview, makePlan, type Plan } from './restore-plan.ts';
 import { RestoreRecord } from './restore-record.ts';
@@ -69,7 +67,7 @@ export async function restoreKeys(
   const { walDir, revision, until, range } = options;
   return await readState(path, { walDir, revision, until, report: () => {} }, context, async (state) => {
     const pacer = new Pacer({ signal });
-    await assertDigest(state);
+    await state.assertDigest();
     const directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
     try {
       assertUndamaged(state.firstDamage(), path);
@@ -93,13 +91,6 @@ function assertGuard({ guard, previewRevision, isDryRun }: RestoreKeysOptions): 
       hint: 'add --dry-run, which prints the preview and the complete command',
     });
   }
-}
-
-/** Checks the SHA-256 of a backup. No other check detects a changed byte in a value. */
-async function assertDigest({ database }: State): Promise<void> {
-  const { source, contentSize: databaseSize, trailer } = database;
-  const digest = startDigest(database);
-  if (digest) checkDigest(source, { databaseSize, digest: trailer! }, await digest.result);
 }
 
 function assertUndamaged(finding: Finding | undefined, path: string): void {

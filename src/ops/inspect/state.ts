@@ -10,13 +10,14 @@ import { type Base, isDataError } from '../../check/base.ts';
 import { describeReplay, isUpToDate, replayMember } from '../../check/member-replay.ts';
 import type { Until } from '../../check/until.ts';
 import { CorruptError, type Finding, type FindingSink, findingOf, ToolError } from '../../errors.ts';
+import { checkDigest } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { type Input, recognise } from '../../check/kind.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { LenientView } from '../../store/mvcc/lenient-view.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
-import { assertUnchanged, type Database, openDatabase } from '../../store/database.ts';
+import { assertUnchanged, type Database, openDatabase, startDigest } from '../../store/database.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { valueOf } from '../../store/mvcc/key-value.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
@@ -68,7 +69,7 @@ export class State {
   /** Returns the first finding so far that is more than a note. */
   readonly firstDamage: () => Finding | undefined;
 
-  constructor(fields: Omit<State, 'valueOf' | 'valueParts'>) {
+  constructor(fields: Omit<State, 'valueOf' | 'valueParts' | 'assertDigest'>) {
     this.path = fields.path;
     this.input = fields.input;
     this.databaseName = fields.databaseName;
@@ -103,6 +104,13 @@ export class State {
       this.database.source.readInto(valueAt + at, part);
       yield part;
     }
+  }
+
+  /** Throws `backup.digest` if the SHA-256 of a backup does not match. No other check detects a changed value. */
+  async assertDigest(): Promise<void> {
+    const { source, contentSize: databaseSize, trailer } = this.database;
+    const digest = startDigest(this.database);
+    if (digest) checkDigest(source, { databaseSize, digest: trailer! }, await digest.result);
   }
 }
 

@@ -126,6 +126,8 @@ function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview:
   const isLatest = flags.rev === 0 && flags.until === undefined;
   if (isLatest && statSync(path, { throwIfNoEntry: false })?.isDirectory())
     values.set('rev', String(preview.sourceRevision));
+  if (flags.if === 'any')
+    notes.push(`${flagText('if')} any also overwrites every change since this preview.`);
   const previewRevision = flags.if === 'any' ? undefined : (flags['preview-rev'] ?? preview.clusterRevision);
   if (previewRevision !== undefined) values.set('preview-rev', String(previewRevision));
   const flagWords = [...values].map(([name, value]) => flagWord(name, value));

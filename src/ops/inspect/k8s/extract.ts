@@ -1,5 +1,6 @@
 /** `k8s extract`: writes objects to a new directory, one manifest file per object. */
 import { type StagedDirectory, stageDirectory } from '../../../bytes/staging.ts';
+import { CorruptError, findingOf } from '../../../errors.ts';
 import { servedDefinition } from '../../../format/kube/definition.ts';
 import { toYaml } from '../../../format/kube/yaml.ts';
 import { membersOf } from '../../../format/kube/members.ts';
@@ -82,6 +83,11 @@ async function writeManifests(
   staged: StagedDirectory,
   { directory, isApplyReady }: ExtractOptions,
 ): Promise<ExtractReport> {
+  const { state } = objects;
+  await state.assertDigest().catch((error: unknown) => {
+    if (!(error instanceof CorruptError)) throw error;
+    state.report(findingOf(error));
+  });
   const writer = new ManifestWriter(objects, staged, isApplyReady ? await readVolumes(objects) : undefined);
   for await (const object of objects.chosen()) writer.add(object);
   const { fileCount, leftOut, unreadable, claimed, unknownFields } = writer;

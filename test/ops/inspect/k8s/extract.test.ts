@@ -147,3 +147,14 @@ test('does not create the directory if nothing matches', async () => {
   assert.equal(deletions?.lastRevision, 312);
   assert.ok(!existsSync(directory));
 });
+
+test('reports a backup whose SHA-256 does not match', async () => {
+  const path = databaseOf({
+    'configmaps/shop/a': { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } },
+  });
+  writeFileSync(path, Buffer.concat([readFileSync(path), Buffer.alloc(32, 1)]));
+  assert.deepEqual(
+    (await extract(path, {})).findings.map(({ code }) => code),
+    ['backup.digest'],
+  );
+});
