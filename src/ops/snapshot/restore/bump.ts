@@ -17,15 +17,13 @@ import { newestRevision } from './source.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;
-
-/** Revisions that damage may hide. It allows for the bumps of a hundred earlier restores. */
-export const HIDDEN_MAX = 100 * BUMP_MARGIN;
+const MICROSECONDS_PER_MS = 1000;
 
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {
   path: string;
   revision: number;
-  /** Whether damage may hide a higher revision. */
+  /** Whether damage may hide the bump of an earlier restore. */
   isLowerBound: boolean;
 }
 
@@ -58,7 +56,9 @@ export async function planBump(
     if (original) old.push(await readOldRevision(original));
     for (const path of oldDataDirs) old.push(await readOldDirectory(path, context));
   }
-  const highest = Math.max(revision, ...old.map((one) => one.revision + (one.isLowerBound ? HIDDEN_MAX : 0)));
+  // Damage can hide any number of earlier bumps. Only the clock is then known to have advanced since the last one.
+  const clock = old.some(({ isLowerBound }) => isLowerBound) ? Date.now() * MICROSECONDS_PER_MS : 0;
+  const highest = Math.max(revision, clock, ...old.map((one) => one.revision));
   const newRevision = highest + (bump === 'auto' ? BUMP_MARGIN : bump);
   if (!Number.isSafeInteger(newRevision))
     throw new UsageError('usage', `--bump-revision: ${newRevision} is beyond any revision etcd can count to`);
@@ -85,7 +85,9 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   if (highest !== undefined) return { path, revision: highest, isLowerBound: false };
   const { recoverOpened } = await import('../../recovery/recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
-  return { path, revision: plan?.revision ?? 1, isLowerBound: !plan?.isComplete };
+  // An undamaged database shows every bump. The margin covers the entries that its WAL has lost.
+  const isCertain = plan !== undefined && (plan.isComplete || plan.base.kind === 'database');
+  return { path, revision: plan?.revision ?? 1, isLowerBound: !isCertain };
 }
 
 /** Returns the revision of the database, plus one for each later entry. Returns undefined for a file, or for damage. */

@@ -90,6 +90,9 @@ export function requestedBump(options: NewClusterOptions): NewClusterOptions['bu
 /** Plans the cluster of `initialCluster`. Throws `restore.membership` if the options are invalid. */
 export async function planNewCluster(options: NewClusterOptions): Promise<NewCluster> {
   const { target, initialCluster = DEFAULT_CLUSTER, learners = [], resolve } = options;
+  // An unset shell variable must not pass as a new token.
+  if (options.token === '' && !options.isCompatible)
+    throw new UsageError('usage', '--initial-cluster-token needs a value that is not empty');
   const token =
     options.token ?? (hasOwnDefaults(options) ? randomBytes(TOKEN_SIZE).toString('hex') : DEFAULT_TOKEN);
   const local =

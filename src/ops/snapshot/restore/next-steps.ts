@@ -28,7 +28,9 @@ interface Restored extends Data {
 }
 
 const USUAL_DATA_DIR = '/var/lib/etcd';
-const CLIENT_PORT = '2379';
+const CLIENT_PORT = 2379;
+/** Distance between the client ports of members on one host. */
+const PORT_STEP = 100;
 const GIB = 1024 ** 3;
 /** Share of the default quota above which a database has too little room to grow. */
 const QUOTA_SHARE_MAX = 0.8;
@@ -98,9 +100,15 @@ function startCommand(member: RestoredMember, restored: Restored): string {
   const { name, peerUrls, dataDir = '', walDir = '' } = member;
   const known = oldMembers.find((old) => old.name === name && old.clientUrls.length > 0);
   const isSameHost = known?.peerUrls.some((url) => hostOf(url) === hostOf(peerUrls[0]!));
-  const clientUrls = isSameHost
-    ? known!.clientUrls
-    : peerUrls.map((url) => url.replace(/:\d+$/, `:${CLIENT_PORT}`));
+  const neighbours = members.filter((one) => hostOf(one.peerUrls[0]!) === hostOf(peerUrls[0]!));
+  const port =
+    CLIENT_PORT +
+    PORT_STEP *
+      neighbours
+        .map((one) => one.name)
+        .sort()
+        .indexOf(name);
+  const clientUrls = isSameHost ? known!.clientUrls : peerUrls.map((url) => url.replace(/:\d+$/, `:${port}`));
   const flags = {
     name,
     'data-dir': isForOtherHosts(restored) ? USUAL_DATA_DIR : resolve(dataDir),

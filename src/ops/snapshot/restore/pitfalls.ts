@@ -6,7 +6,7 @@ import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { nonUtf8Name } from '../../../store/upgrade.ts';
-import { type Bump, BUMP_MARGIN, HIDDEN_MAX } from './bump.ts';
+import { type Bump, BUMP_MARGIN } from './bump.ts';
 
 /** The defaults that a restore applied, or could not apply. */
 export interface Choices {
@@ -31,7 +31,7 @@ export function choiceNotes(
 ): string[] {
   const notes = (bump?.old ?? []).map(
     ({ path, revision, isLowerBound }) =>
-      `${path} reached revision ${revision} at ${isLowerBound ? 'least' : 'most'}`,
+      `${path} reached revision ${revision}${isLowerBound ? ' at least' : ''}`,
   );
   if (isKubernetes) notes.push('the revision is raised for Kubernetes; --bump-revision 0 turns this off');
   if (bump && isKubernetes && bump.old.length === 0)
@@ -44,7 +44,7 @@ export function choiceNotes(
 export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
   const warnings = (bump?.old ?? [])
     .filter(({ isLowerBound }) => isLowerBound)
-    .map(({ path }) => `${path} is damaged and can hide earlier bumps, so ${HIDDEN_MAX} is added for them`);
+    .map(({ path }) => `${path} is damaged and can hide earlier bumps, so the revision comes from the clock`);
   if (choices.lacksToken)
     warnings.push(
       'with the default token, a member of an earlier restore can join and split the cluster',

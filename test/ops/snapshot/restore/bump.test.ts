@@ -101,12 +101,15 @@ describe('a bump from an old data directory', () => {
   });
 
   test('exceeds an earlier bump that a lost or replaced database hides', async (t) => {
+    t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 0) });
     const replaced = (dir: string): void => writeFileSync(database(dir), readFixture('snap/snap-3.6.db'));
     for (const damage of [replaced, (dir: string) => rmSync(database(dir))]) {
       const [dir, revision] = await restore(t, { bump: 'auto' });
       damage(dir);
       const { newRevision, old } = (await auto(19, dir))!;
       assert.ok(old[0]!.isLowerBound && newRevision > revision + 1e9);
+      t.mock.timers.tick(1000);
+      assert.equal((await auto(19, dir))!.newRevision, newRevision + 1e6);
     }
   });
 

@@ -81,6 +81,9 @@ describe('a restore of one member of several', () => {
     assert.deepEqual((await rehearse(t, [POD], { ...ONE_OF_TWO, token: 'new', bump: 0 })).warnings, []);
   });
 
+  test('rejects an empty token', (t) =>
+    assert.rejects(rehearse(t, [], { ...ONE_OF_TWO, token: '' }), { code: 'usage' }));
+
   test('refuses to compute the bump', async (t) => {
     for (const options of [{ bump: 'auto' as const }, { oldDataDirs: ['old'] }])
       await assert.rejects(rehearse(t, [POD], { ...ONE_OF_TWO, ...options }), { code: 'restore.bump' });
