@@ -162,7 +162,7 @@ export const CODES = {
   'agreement.ahead': 'the database holds writes after its consistent index, which etcd would apply again',
   'agreement.no-entry': 'the database holds a revision that no entry of the complete WAL wrote',
   'agreement.state': 'a live key, lease, user or role differs from the state that the complete WAL produces',
-  'agreement.edited': 'the database is an edited backup, which no WAL continues',
+  'agreement.origin': 'the database is a derived backup, which no WAL continues',
   'agreement.entry': 'etcd cannot apply an entry after the consistent index',
   'agreement.cluster': 'the WAL and the database belong to different clusters',
 

@@ -33,9 +33,9 @@ interface Comparison extends Coverage {
  */
 export async function checkAgreement(subject: Subject): Promise<Comparison | undefined> {
   const { schema, wal } = subject;
-  if (isEditedBackup(subject)) {
-    const message = 'the database is an edited backup, which must be restored and not copied into a member';
-    subject.sink({ code: 'agreement.edited', severity: 'lossy', where: { file: subject.file }, message });
+  if (isDerivedBackup(subject)) {
+    const message = 'the database is a backup that starts a new history; restore it instead of copying it';
+    subject.sink({ code: 'agreement.origin', severity: 'lossy', where: { file: subject.file }, message });
     return undefined;
   }
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
@@ -52,11 +52,11 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   return { ...coverage, hasComparedAllKeys };
 }
 
-function isEditedBackup({ schema, rows, wal }: Subject): boolean {
+function isDerivedBackup({ schema, rows, wal }: Subject): boolean {
   // A member that etcdutl restored from the backup keeps the record, and may pass through the state that it names.
   if (!schema.storedOrigin || wal.isRestored) return false;
   const revision = findNewestRevision(rows, Math.max(1, new KeyValues(new Overlay(rows)).compactRevision));
-  return originOf(schema, revision)?.command === 'edit';
+  return originOf(schema, revision) !== undefined;
 }
 
 /**

@@ -55,7 +55,9 @@ export function describeV2Keys(
     log,
   );
   const example = storePaths[0] ?? firstRequest;
-  return example && `${name} has keys of the v2 API (${example}), which a backup cannot hold`;
+  // A later request may have deleted the keys that the WAL names.
+  const verb = storePaths.length > 0 ? 'has' : 'may have';
+  return example && `${name} ${verb} keys of the v2 API (${example}), which a backup cannot hold`;
 }
 
 /** Returns the snapshot that a server starts from: the newest one with a committed record in the WAL. */

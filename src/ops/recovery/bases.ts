@@ -161,7 +161,8 @@ async function findDisagreement(
   return undefined;
 }
 
-function shareMember(a: SchemaState, b: SchemaState): boolean {
+/** Returns whether two databases list a common member, or one of them lists none. */
+export function shareMember(a: SchemaState, b: SchemaState): boolean {
   const idsOf = ({ members, removedMembers }: SchemaState): bigint[] => [
     ...members.map(({ id }) => id),
     ...removedMembers,

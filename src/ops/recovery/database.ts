@@ -42,8 +42,8 @@ export class SurvivingDatabase {
   damage: ToolError | undefined;
   /** Offset to which a lost meta page was written, possibly into a value. It is set by {@link check}. */
   misplacedMeta: number | undefined;
-  /** Set if `edit` wrote the file. */
-  edit: Origin | undefined;
+  /** Set if `edit` or `recover --until` wrote the file. */
+  origin: Origin | undefined;
   /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
   isSuspect = false;
   #liveLeaves: TreeLeaves | undefined;
@@ -62,7 +62,7 @@ export class SurvivingDatabase {
     const database = new SurvivingDatabase(path, member);
     try {
       await database.#readTrees(pacer);
-      await database.#findEdit(pacer);
+      await database.#findOrigin(pacer);
       return database;
     } catch (error) {
       database.close();
@@ -87,13 +87,12 @@ export class SurvivingDatabase {
     this.older = older && (await readStateTree(older, pacer).catch(ignoreDamage));
   }
 
-  async #findEdit(pacer: Pacer): Promise<void> {
+  async #findOrigin(pacer: Pacer): Promise<void> {
     const tree = [this.live, this.older].find((one) => one?.index !== undefined);
     const [newest] = tree
       ? [tree]
       : await scanRoots({ source: this.lenient, pageSize: this.pageSize, pacer });
-    const origin = newest && originOf(newest.schema, tree?.isOpenEnded === false ? tree.revision : undefined);
-    if (origin?.command === 'edit') this.edit = origin;
+    this.origin = newest && originOf(newest.schema, tree?.isOpenEnded === false ? tree.revision : undefined);
   }
 
   get pageSize(): number {

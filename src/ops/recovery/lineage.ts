@@ -10,7 +10,7 @@ import type { Pair } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Advanced } from './advance.ts';
-import type { Survivors } from './bases.ts';
+import { shareMember, type Survivors } from './bases.ts';
 import type { SurvivingDatabase } from './database.ts';
 import { comparePositions, type FoundRecord, readRecord } from './found-record.ts';
 import type { Loss } from './losses.ts';
@@ -88,7 +88,7 @@ async function findStrangers(result: Result, survivors: Survivors): Promise<Stra
     term: result.point?.term,
     rowsAt: (revision) => Promise.resolve(rowsAt(result.rows, revision) ?? []),
   };
-  const evidence = { ...survivors, result, provenWals, reference };
+  const evidence = { ...survivors, result, provenWals, anchor, reference };
 
   const strangers: Stranger[] = [];
   /** The databases that are part of the result's history, by their own WAL. */
@@ -135,15 +135,17 @@ function findProvenWals(
 interface Evidence extends Survivors {
   result: Result;
   provenWals: ReadonlySet<SurvivingWal>;
+  /** The newest database that the result uses. */
+  anchor: SurvivingDatabase | undefined;
   /** The state with which other databases are compared. */
   reference: State;
 }
 
 /** Returns undefined if the database is part of the result's history. */
 async function judgeDatabase(
-  { name, member, damage }: SurvivingDatabase,
+  { name, member, damage, live }: SurvivingDatabase,
   state: StoredState,
-  { result, provenWals, reference }: Evidence,
+  { result, provenWals, anchor, reference }: Evidence,
 ): Promise<Stranger['verdict'] | undefined> {
   if (state.revision === 1) return undefined;
   const revision = Math.min(state.revision, reference.revision);
@@ -155,7 +157,11 @@ async function judgeDatabase(
   const isOnlySource = ({ origin, holders }: FoundRecord): boolean =>
     origin.path === name && (holders & (holders - 1)) === 0;
   if (result.salvaged?.records.some(isOnlySource)) return 'mixed';
-  return isRestored(state) && !isRestored(reference) && !result.isAtGoal ? 'newer' : 'unused';
+  // A restore lies between two backups without a common member, and nothing shows which of them came first.
+  const isOtherCluster =
+    live && anchor?.live && !anchor.member && !shareMember(live.schema, anchor.live.schema);
+  const mayBeNewer = isOtherCluster || (isRestored(state) && !isRestored(reference));
+  return mayBeNewer && !result.isAtGoal ? 'newer' : 'unused';
 }
 
 /** Returns whether a state has more revisions than entries, which only a restore causes. */

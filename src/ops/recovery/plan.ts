@@ -6,10 +6,12 @@ import type { Pacer } from '../../bytes/pacer.ts';
 import { resolveUntil, type Until } from '../../check/until.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
+import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { dataVersionOf } from '../../store/data-version.ts';
 import type { Replay } from '../../store/replay.ts';
 import { type Version } from '../../store/schema/buckets.ts';
-import { schemaVersionOf } from '../../store/schema/state.ts';
+import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import { decodeSchema, schemaVersionOf } from '../../store/schema/state.ts';
 import { type Account, accountFor, mayBeNewer } from './account.ts';
 import { addedRecords, advance, type Advanced, type AdvanceJob, type Goal, isPastGoal } from './advance.ts';
 import {
@@ -79,6 +81,7 @@ export async function planRecovery(
     throw new ToolError('mvcc.future', `${message} is in the future: the inputs end at ${last}`);
   }
   const { base, replay, rows, revision } = attempt;
+  if (message !== undefined && (!attempt.point || attempt.salvaged)) markOrigin(attempt, message);
   const { kind, path, point } = base;
   return {
     ...account,
@@ -88,6 +91,17 @@ export async function planRecovery(
     revision,
     until: message,
   };
+}
+
+/** Marks a result from which later records were dropped. It keeps their consistent index, so no WAL may be applied to it. */
+function markOrigin({ base, rows, revision }: Attempt, until: string): void {
+  const schema = decodeSchema(schemaRows(rows), { file: base.path, report() {} });
+  const changes = [...(originOf(schema, base.revision)?.changes ?? []), `stopped at ${until}`];
+  rows.put(
+    'meta',
+    Buffer.from(ORIGIN_KEY),
+    encodeOrigin({ command: 'recover', changes }, { ...schema, revision }),
+  );
 }
 
 function startPlanning(

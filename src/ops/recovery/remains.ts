@@ -54,7 +54,7 @@ export class Remains implements Disposable {
         await remains.#add(input, pacer);
       assertOneCluster(remains.wals);
       assertOneLog(remains.wals);
-      remains.#setAsideEdited();
+      remains.#setAsideDerived();
       return remains;
     } catch (error) {
       remains[Symbol.dispose]();
@@ -88,22 +88,22 @@ export class Remains implements Disposable {
   }
 
   /**
-   * Drops each edited backup that another input may continue without the edit. The edit started a new history, so no
-   * entry or record of the old one must be added to it.
+   * Drops each derived backup if another input may be of the history that it left. No entry or record of that history
+   * must be added to it.
    */
-  #setAsideEdited(): void {
-    const edited = this.databases.filter(({ edit, member }) => edit && !member?.wal?.wal.isRestored);
-    const databases = this.databases.filter((one) => !edited.includes(one));
-    for (const database of edited) {
-      const { name, edit } = database;
-      if (!hasOldHistory(edit!, { databases, wals: this.wals })) continue;
+  #setAsideDerived(): void {
+    const derived = this.databases.filter(({ origin, member }) => origin && !member?.wal?.wal.isRestored);
+    const databases = this.databases.filter((one) => !derived.includes(one));
+    for (const database of derived) {
+      const { name, origin } = database;
+      if (!hasOldHistory(origin!, { databases, wals: this.wals })) continue;
       this.databases.splice(this.databases.indexOf(database), 1);
       database.close();
-      const message = `${name} was edited and starts another history, so it is not used; restore it on its own to keep the edit`;
+      const message = `${name} is not used: etcdkit ${origin!.command} started another history with it; restore it on its own`;
       this.losses.push({ kind: 'history', message });
     }
-    const [first, ...others] = edited.filter((one) => this.databases.includes(one));
-    const other = others.find(({ edit }) => !isDeepStrictEqual(edit, first!.edit));
+    const [first, ...others] = derived.filter((one) => this.databases.includes(one));
+    const other = others.find(({ origin }) => !isDeepStrictEqual(origin, first!.origin));
     if (other) throw differentHistories(first!.name, other.name);
   }
 
@@ -194,14 +194,14 @@ function v2KeysOf(member: Parameters<typeof describeV2Keys>[0]): string | undefi
   }
 }
 
-/** Returns false only if every input is of a cluster with other member ids, as after a restore of the edited backup. */
+/** Returns false only if every input is of a cluster with other member ids, as after a restore of the derived backup. */
 function hasOldHistory(
   { members, consistentIndex }: Origin,
   { databases, wals }: Pick<Remains, 'databases' | 'wals'>,
 ): boolean {
   const isOld = (id: bigint | undefined): boolean => id === undefined || members.includes(formatId(id));
   const hasOldWal = wals.some(({ wal }) => {
-    // A member that joined the old cluster after the edited state has a new id too.
+    // A member that joined the old cluster after the derived state has a new id too.
     const mayHaveJoined = !wal.isRestored && wal.firstIndex <= consistentIndex + 1;
     return mayHaveJoined || isOld(wal.reader.metadata?.nodeId);
   });

@@ -82,5 +82,5 @@ export function originOf(
 
 /** Returns the record as lines for the operator. */
 export function describeOrigin({ command, changes }: Origin): string[] {
-  return changes.map((change) => `etcdkit ${command}: ${change}`);
+  return [`written by etcdkit ${command}`, ...changes];
 }

@@ -12,9 +12,10 @@ import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.t
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';
 import { put } from '../../store/apply/state-machine.ts';
-import { sealed } from '../../store/database-builder.ts';
+import { MEMBER, sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, UNSYNCED_DISK, walPath } from '../../support/simulated-member.ts';
+import { compact } from '../../support/workloads.ts';
 
 const context = plainContext({ disk: UNSYNCED_DISK });
 const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, context);
@@ -47,17 +48,14 @@ for (const [name, changes] of Object.entries(EDITS)) {
     rmSync(databasePath(dataDir));
     const { base, revision, losses } = await plan(dataDir, saved, edited);
     assert.deepEqual([base.path, revision], [saved, 6]);
-    assert.match(
-      losses.map(({ message }) => message).join('\n'),
-      /^\S+edited.db was edited and starts another/,
-    );
+    assert.match(losses.map(({ message }) => message).join('\n'), /^\S+edited.db is not used/);
     assert.equal((await plan(saved, edited)).base.path, saved);
   });
 
   test(`never applies the old WAL after a ${name}, even without meta pages`, async (t) => {
     const { member, edited } = await history(t, changes);
     const wal = walPath(await member.directory({ firstIndex: 4 }));
-    const refusal = { code: 'recover.nothing', message: /edited.db was edited/ };
+    const refusal = { code: 'recover.nothing', message: /edited.db is not used/ };
     await assert.rejects(plan(wal, edited), refusal);
     writeFileSync(edited, readFileSync(edited).fill(0, 0, 8192));
     await assert.rejects(plan(wal, edited), refusal);
@@ -66,10 +64,10 @@ for (const [name, changes] of Object.entries(EDITS)) {
   test(`rejects a member whose database was replaced with the result of a ${name}`, async (t) => {
     const { member, edited } = await history(t, changes);
     const dataDir = await member.directory({ firstIndex: 4, database: readFileSync(edited) });
-    assert.ok((await verify(dataDir)).findings.some(({ code }) => code === 'agreement.edited'));
+    assert.ok((await verify(dataDir)).findings.some(({ code }) => code === 'agreement.origin'));
     await assert.rejects(plan(dataDir), { code: 'recover.nothing' });
     const output = join(scratch(t), 'out.db');
-    await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'agreement.edited' });
+    await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'agreement.origin' });
   });
 }
 
@@ -102,4 +100,30 @@ test('names the inputs whose revisions a restore of the result must exceed', asy
   const dataDir = await member.directory();
   assert.deepEqual((await plan(dataDir, saved)).laterPaths, [dataDir]);
   assert.deepEqual((await recover([saved], { until: { revision: 2 } }, context)).laterPaths, [saved]);
+});
+
+test('never applies the WAL to the result of going back, and keeps the changes of an edit in its record', async (t) => {
+  const { member, saved, edited } = await history(t, EDITS['deletion']!);
+  const wal = walPath(await member.directory({ firstIndex: 4 }));
+  for (const input of [saved, edited]) {
+    const output = `${input}.until`;
+    await recover([input], { until: { revision: 2 }, output }, context);
+    assert.equal((await verify(output)).origin?.changes.length, input === edited ? 2 : 1);
+    await assert.rejects(plan(wal, output), { code: 'recover.nothing', message: /is not used/ });
+  }
+});
+
+test('does not choose between the backups of two clusters without a loss', async (t) => {
+  const paths = [];
+  for (const [id, count] of [
+    [1n, 9],
+    [2n, 1],
+  ] as const) {
+    const member = await SimulatedMember.start(t, { ...MEMBER, id });
+    member.apply(put('a', '1'), ...Array.from({ length: count }, () => put('b', `${id}`)));
+    if (count > 1) member.apply(compact(member.revision));
+    paths.push(join(scratch(t), 'backup.db'));
+    writeFileSync(paths.at(-1)!, sealed(await member.commit()));
+  }
+  assert.equal((await plan(...paths)).isComplete, false);
 });
