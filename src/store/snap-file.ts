@@ -1,16 +1,12 @@
-/** Reads the raft snapshots of a member, and writes them in the format of a given etcd version. */
-import { existsSync, readdirSync } from 'node:fs';
+/** Encodes and writes raft snapshots in the format of a given etcd version. */
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Disk } from '../bytes/disk.ts';
-import { ioError } from '../bytes/io-error.ts';
-import { openFile } from '../bytes/source.ts';
-import { stageFile, type WarningLog } from '../bytes/staging.ts';
-import { CorruptError, ToolError } from '../errors.ts';
+import { stageFile } from '../bytes/staging.ts';
 import type { Zeros } from '../format/proto/field.ts';
 import type { ConfState } from '../format/proto/raftpb.ts';
-import { encodeSnapFile, formatSnapName, readSnapFile } from '../format/snap/file.ts';
-import { type DecodedV2Store, decodeV2Store, encodeV2Store, type V2Store } from '../format/snap/v2store.ts';
-import type { Snap } from './member-state.ts';
+import { encodeSnapFile, formatSnapName } from '../format/snap/file.ts';
+import { encodeV2Store, type V2Store } from '../format/snap/v2store.ts';
 import { compareVersions, type Version } from './schema/buckets.ts';
 
 const SNAP_MODE = 0o644;
@@ -61,45 +57,5 @@ export async function saveSnapFile(
     staged.commit();
   } finally {
     staged.discard();
-  }
-}
-
-/**
- * Reads the .snap files, newest first. Skips a file that does not decode, as etcd does. Unlike etcd, this function does
- * not rename the file.
- */
-export function readSnaps(paths: readonly string[], log: WarningLog): Snap[] {
-  const snaps: Snap[] = [];
-  for (const path of paths) {
-    const name = path.slice(path.lastIndexOf('/') + 1);
-    const source = openFile(path);
-    try {
-      const { data = new Uint8Array(), metadata } = readSnapFile(source);
-      snaps.push({ ...metadata, name, store: readStore(data, path) });
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      log.warn({ path, error: error.message }, 'a .snap file does not decode; servers skip it');
-    } finally {
-      source.close();
-    }
-  }
-  return snaps;
-}
-
-function readStore(data: Uint8Array, file: string): DecodedV2Store | undefined {
-  try {
-    return decodeV2Store(data, { file });
-  } catch (error) {
-    if (error instanceof ToolError) return undefined;
-    throw error;
-  }
-}
-
-/** Lists the snap directory, newest .snap file first. */
-export function listSnapDir(snapDir: string): string[] {
-  try {
-    return readdirSync(snapDir).sort().reverse();
-  } catch (error) {
-    throw ioError(error, { operation: 'open', path: snapDir });
   }
 }

@@ -6,7 +6,7 @@ import { parseSnapName } from '../format/snap/file.ts';
 import type { ClusterLog } from './cluster-log.ts';
 import type { EffectiveWal } from './effective-wal.ts';
 import type { Snap } from './member-state.ts';
-import { listSnapDir, readSnaps } from './snap-file.ts';
+import { listSnapDir, readSnaps } from './snap-reader.ts';
 import type { SnapPoint } from './start.ts';
 
 interface WalSummary {

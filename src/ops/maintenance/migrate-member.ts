@@ -11,7 +11,7 @@ import type { Database } from '../../store/database.ts';
 import type { MemberState } from '../../store/member-state.ts';
 import { readSmallRows } from '../../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
-import { listSnapDir, readSnaps } from '../../store/snap-file.ts';
+import { listSnapDir, readSnaps } from '../../store/snap-reader.ts';
 import type { Log } from '../context.ts';
 
 /** Paths of a member's files. */
