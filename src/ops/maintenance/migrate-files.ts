@@ -85,46 +85,16 @@ export function stageSnap(
   }
 }
 
-/** Stages a copy of the last segment, with the records of a fix appended, and verifies it. */
-export function stageSegment(
+/** Stages a copy of the last segment, with the records of a fix after its last intact record. Reads the WAL back. */
+export async function stageSegment(
   disk: Disk,
   log: MemberLog,
   fix: Fix,
   target: MinorVersion,
   pacer: Pacer,
 ): Promise<StagedFile> {
-  return stageAppended(disk, log, {
-    zeros: zerosOf(target),
-    append(writer) {
-      if (fix.commit !== undefined) writer.state({ ...log.state, commit: fix.commit });
-      if (fix.needsRecord)
-        writer.snapshot({ ...fix.point, confState: { voters: fix.voters, learners: fix.learners } });
-    },
-    isRight({ records, state, lastIndex }) {
-      const record = records.findLast(({ index }) => index <= state.commit);
-      return (
-        record?.index === fix.point.index && record.term === fix.point.term && lastIndex === log.lastIndex
-      );
-    },
-    pacer,
-  });
-}
-
-interface Appending {
-  zeros: 'write' | 'omit';
-  append(writer: SegmentWriter): void;
-  /** Returns whether the WAL reads back as intended. */
-  isRight(log: MemberLog): boolean;
-  pacer: Pacer;
-}
-
-/** Stages a copy of the last segment, with new records after its last intact record. Reads the whole WAL back. */
-export async function stageAppended(
-  disk: Disk,
-  { segments, end }: Pick<MemberLog, 'segments' | 'end'>,
-  appending: Appending,
-): Promise<StagedFile> {
-  const { zeros, pacer } = appending;
+  const { segments, end } = log;
+  const zeros = zerosOf(target);
   const last = segments.at(-1)!;
   const source = openFile(last.path);
   let staged: StagedFile | undefined;
@@ -137,7 +107,9 @@ export async function stageAppended(
     const verdict = end.verdict === 'torn' ? 'end' : end.verdict;
     const writer = SegmentWriter.append(disk, temporary, { ...end, verdict, zeros });
     try {
-      appending.append(writer);
+      if (fix.commit !== undefined) writer.state({ ...log.state, commit: fix.commit });
+      if (fix.needsRecord)
+        writer.snapshot({ ...fix.point, confState: { voters: fix.voters, learners: fix.learners } });
     } catch (error) {
       writer.abandon();
       throw error;
@@ -145,7 +117,9 @@ export async function stageAppended(
     writer.close();
     const copy = { ...last, path: temporary, open: (): Source => openFile(temporary) };
     const read = await readSegments([...segments.slice(0, -1), copy], undefined, pacer);
-    if (!appending.isRight(read) || read.end.verdict === 'torn')
+    const record = read.records.findLast(({ index }) => index <= read.state.commit);
+    const hasRecord = record?.index === fix.point.index && record.term === fix.point.term;
+    if (!hasRecord || read.lastIndex !== log.lastIndex || read.end.verdict === 'torn')
       throw readBackMismatch(temporary, 'migrate.failed');
     return staged;
   } catch (error) {
