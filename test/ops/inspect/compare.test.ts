@@ -158,3 +158,9 @@ test('does not promise every acknowledged write while a member runs', async (t) 
   t.after(() => lock.release());
   assert.equal((await compare([dataDir])).completeness?.isComplete, false);
 });
+
+test('counts the voters of raft, not those that etcdutl leaves in a restored database', async () => {
+  const { members, completeness } = await compare([unpackSparsely('restore/restored-3node-by-3.6.tar.gz')]);
+  assert.equal(members[0]!.voterIds.length, 3);
+  assert.deepEqual(completeness, { isComplete: false, reason: 'only 1 of 3 voters were compared' });
+});

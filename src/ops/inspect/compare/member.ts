@@ -1,14 +1,21 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
+import { join } from 'node:path';
+import { Pacer } from '../../../bytes/pacer.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { CorruptError, type Finding, ToolError } from '../../../errors.ts';
+import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
+import { clusterOf } from '../../../store/membership.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { BUCKETS } from '../../../store/schema/buckets.ts';
 import { readRows } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
+import { replayMembership } from '../../../store/v2-membership.ts';
+import { plainContext } from '../../context.ts';
+import { readBeside } from '../../maintenance/migrate-member.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
 /** A position in the raft log. */
@@ -29,6 +36,7 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   name: string;
   /** Ids of current and removed members. */
   knownIds: readonly bigint[];
+  /** Voters according to the raft snapshot and the WAL. Empty for a file, or if those are unreadable. */
   voterIds: readonly bigint[];
   /** Ids of members for which etcd raised a CORRUPT alarm. */
   corruptIds: readonly bigint[];
@@ -58,7 +66,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   if (damage?.code.startsWith('io.')) throw errorOf(damage);
 
   const stored = verdict === 'UNREADABLE' ? undefined : readStored(files.database);
-  const { members = [], removedMembers = [], confState, alarms = [] } = stored?.schema ?? {};
+  const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(String(facts['memberId'])), parseId(String(facts['clusterId']))];
   const numberOf = (name: string): number | undefined => facts[name] as number | undefined;
@@ -76,7 +84,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     clusterId,
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
-    voterIds: confState?.voters ?? members.filter(({ isLearner }) => !isLearner).map(({ id }) => id),
+    voterIds: await readVoters(input, stored?.schema),
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
     applied: consistentIndex === undefined ? undefined : { term, index: consistentIndex },
@@ -85,6 +93,30 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,
   };
+}
+
+/** Reads raft's own files. A restore by etcdutl or etcd 3.4 leaves the old voters in the database. */
+async function readVoters(
+  { files, context }: OpenedInput,
+  schema: SchemaState | undefined,
+): Promise<bigint[]> {
+  const { memberDir, walDir } = files;
+  if (!schema || memberDir === undefined || walDir === undefined) return [];
+  try {
+    const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
+    const { state } = await readBeside(
+      schema,
+      paths,
+      plainContext().log,
+      new Pacer({ signal: context.signal }),
+    );
+    const tail = { after: schema.consistentIndex ?? 0, upTo: state.lastIndex };
+    const { members } = replayMembership(clusterOf(state), state.log.events, tail);
+    return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    return [];
+  }
 }
 
 /** Opens the database of a member; the caller closes it. */
