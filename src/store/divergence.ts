@@ -26,10 +26,13 @@ export function divergenceOf(
   // A raft snapshot carries the storage version to the peers, which may run a server as old as the cluster version.
   if (compareMinor(target, FIRST_STORAGE_VERSION) > 0 && isOlder(clusterVersion, target))
     changes.push(`raise the storage version above the cluster version ${clusterVersion}`);
-  if (!hasFix) return changes;
   const { schema } = member;
   const lowered = [clusterVersion, schema.clusterVersion].find((one) => one && isNewer(one, target));
-  if (lowered) changes.push(`lower the cluster version from ${lowered}`);
+  if (lowered)
+    changes.push(
+      hasFix ? `lower the cluster version from ${lowered}` : `go below the cluster version ${lowered}`,
+    );
+  if (!hasFix) return changes;
   if (schema.downgrade?.isEnabled) changes.push(`cancel the downgrade to ${schema.downgrade.targetVersion}`);
   if (hasV2Data(member)) changes.push('discard the v2 data');
   return changes;

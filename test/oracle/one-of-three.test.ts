@@ -104,12 +104,11 @@ for (const [from, to] of [
   ['3.6', '3.5'],
   ['3.7', '3.6'],
 ] as const) {
-  test(`migrate from ${from} to ${to} is refused, and safe if only forced`, { skip }, async (t) => {
+  test(`migrate from ${from} to ${to} is refused, with and without the fix`, { skip }, async (t) => {
     const cluster = await BusyCluster.start(t, from, SNAPSHOTS);
     await changeOne(cluster, 'SIGKILL', from, async (dataDir) => {
       await assertRefused(dataDir, to, { ...FIX, force: true });
-      await runMigrate(dataDir, to, { force: true });
-      await assert.rejects(cluster.start(0, to), /invalid downgrade/);
+      await assertRefused(dataDir, to, { force: true });
     });
     await assertSafe(cluster);
   });
