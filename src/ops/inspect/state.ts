@@ -6,6 +6,8 @@
 import { isThere } from '../../bytes/directory.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import type { Source } from '../../bytes/source.ts';
+import { throwDamage } from '../../check/agreement.ts';
+import { checkSize } from '../../check/database.ts';
 import { type Base, isDataError } from '../../check/base.ts';
 import { describeReplay, isUpToDate, replayMember } from '../../check/member-replay.ts';
 import type { Until } from '../../check/until.ts';
@@ -106,9 +108,10 @@ export class State {
     }
   }
 
-  /** Throws `backup.digest` if the SHA-256 of a backup does not match. No other check detects a changed value. */
+  /** Throws `CorruptError` if a backup is cut off, or its SHA-256 does not match. No other check detects a changed value. */
   async assertDigest(): Promise<void> {
     const { source, contentSize: databaseSize, trailer } = this.database;
+    checkSize(this.database, throwDamage);
     const digest = startDigest(this.database);
     if (digest) checkDigest(source, { databaseSize, digest: trailer! }, await digest.result);
   }

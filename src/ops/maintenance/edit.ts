@@ -12,7 +12,9 @@ import { pathArgument } from '../../bytes/shell.ts';
 import type { Source } from '../../bytes/source.ts';
 import { freeSpace, type StagedFile } from '../../bytes/staging.ts';
 import { advised, restoreCommand } from '../../check/advice.ts';
+import { throwDamage } from '../../check/agreement.ts';
 import type { Base } from '../../check/base.ts';
+import { checkSize } from '../../check/database.ts';
 import { describeReplay, replayMember } from '../../check/member-replay.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
@@ -172,6 +174,7 @@ function inPlaceError(dataDir: string): RefusedError {
 async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<Original> {
   const database = openDatabase(files.database);
   try {
+    checkSize(database, throwDamage);
     await rewrite(checkedSource(database), undefined, BOLT_DRY_RUN, pacer);
   } catch (error) {
     database.close();

@@ -135,6 +135,7 @@ describe('edit of a backup', () => {
     const output = join(scratch(t), 'out.db');
     const rejected: EditChanges[] = [
       { revokeLeases: [1n] },
+      { password: { user: 'root', password: Buffer.of(0xe4).toString() } },
       { password: { user: 'unknown', password: 'new' } },
       { password: { user: 'root', password: 'x'.repeat(73) } },
     ];
@@ -175,6 +176,12 @@ describe('edit of a backup', () => {
     await editRows(dataDir, 'members', { [id]: learner });
     await assert.rejects(edit({ file, output }, SHRINK), /would be DAMAGED: every member/);
     assert.deepEqual(readdirSync(dirname(output)), []);
+  });
+
+  test('rejects a backup that is cut within its SHA-256', async (t) => {
+    const file = join(scratch(t), 'cut.db');
+    writeFileSync(file, readFileSync(BACKUP).subarray(0, -10));
+    await assert.rejects(edit({ file }, SHRINK), { code: 'backup.size' });
   });
 
   test('rejects a backup whose SHA-256 does not match', async (t) => {
