@@ -4,7 +4,6 @@
  * final read of every key decides the result.
  */
 import { plural } from '../../bytes/humanize.ts';
-import { compareBytes } from '../../bytes/order.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import type { Client } from '../../client/client.ts';
 import { grantLease, hasLease, inParts, isTooLarge, readKeys } from '../../client/kv.ts';
@@ -19,7 +18,14 @@ import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import type { Context } from '../context.ts';
 import { readState, type StateOptions } from '../inspect/state.ts';
 import { REPLACED_LEASE_TTL } from '../recovery/small-buckets.ts';
-import { type GuardOptions, isWrite, type KeysPreview, makePlan, type Plan } from './restore-plan.ts';
+import {
+  type GuardOptions,
+  isAsInSource,
+  isWrite,
+  type KeysPreview,
+  makePlan,
+  type Plan,
+} from './restore-plan.ts';
 import { RestoreRecord } from './restore-record.ts';
 import { batchesOf, type KeySource, readBatch, type SourceKey } from './restore-source.ts';
 
@@ -169,9 +175,10 @@ async function readBack(running: Run): Promise<void> {
   const { client, plan, report } = running;
   for (const batch of batchesOf(running)) {
     const found = await readBatch(client, batch);
-    for (const [i, { index, key, value }] of batch.entries()) {
+    for (const [i, source] of batch.entries()) {
+      const { index, key } = source;
       const live = found[i];
-      if (live && compareBytes(live.value, value) === 0) report.equalCount++;
+      if (live && isAsInSource(live, source)) report.equalCount++;
       else if (plan.actions[index] !== 'keep') {
         const reason = await explainDifference(key, running.writes[index], live?.modRevision, client);
         if (reason === 'changed') report.changedCount++;

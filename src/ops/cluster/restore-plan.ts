@@ -112,13 +112,18 @@ async function readAtPreview(
   }
 }
 
+/** Returns whether a live key has the value of the source, and will not expire unless that one would have. */
+export function isAsInSource(live: KeyValue, { value, lease }: SourceKey): boolean {
+  return compareBytes(live.value, value) === 0 && (live.lease === 0n || lease !== 0n);
+}
+
 function actionFor(
-  { value }: SourceKey,
+  source: SourceKey,
   { live, hasExisted }: { live: KeyValue | undefined; hasExisted: boolean },
   { guard, previewRevision = Infinity }: GuardOptions,
 ): KeyAction {
   if (!live) return hasExisted ? 'conflict' : 'create';
-  if (compareBytes(live.value, value) === 0) return 'same';
+  if (isAsInSource(live, source)) return 'same';
   if (guard === 'absent') return live.createRevision > previewRevision ? 'conflict' : 'keep';
   return live.modRevision > previewRevision ? 'conflict' : 'overwrite';
 }

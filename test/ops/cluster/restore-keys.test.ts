@@ -244,3 +244,13 @@ test('writes the keys after an oversized value, and sends that as a put with --i
   assert.deepEqual(missesOf(await keys.restore({ guard: 'any' })), ['b too-large']);
   assert.deepEqual(await keys.live(), { a: pairs.a, c: 'small' });
 });
+
+test('does not count a key as equal if only the live one expires', async () => {
+  const keys = new Keys({ a: '1' });
+  const key = Buffer.from(`${keys.prefix}a`);
+  const { id } = await client.call('LeaseGrant', { ttl: 3600n });
+  await client.call('Put', { key, value: Buffer.from('1'), lease: id });
+  assert.equal(keys.run('--if', 'any').exitCode, 0);
+  await client.call('LeaseRevoke', { id });
+  assert.deepEqual(await keys.live(), { a: '1' });
+});
