@@ -18,6 +18,8 @@ import { newestRevision } from './source.ts';
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;
 const MICROSECONDS_PER_MS = 1000;
+/** A revision above this came from the clock. */
+const CLOCK_REVISION_MIN = 1e15;
 
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {
@@ -56,13 +58,21 @@ export async function planBump(
     if (original) old.push(await readOldRevision(original));
     for (const path of oldDataDirs) old.push(await readOldDirectory(path, context));
   }
-  // Damage can hide any number of earlier bumps. Only the clock is then known to have advanced since the last one.
-  const clock = old.some(({ isLowerBound }) => isLowerBound) ? Date.now() * MICROSECONDS_PER_MS : 0;
-  const highest = Math.max(revision, clock, ...old.map((one) => one.revision));
-  const newRevision = highest + (bump === 'auto' ? BUMP_MARGIN : bump);
+  const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
     throw new UsageError('usage', `--bump-revision: ${newRevision} is beyond any revision etcd can count to`);
   return { amount: newRevision - revision, revision, newRevision, old };
+}
+
+/**
+ * Damage can hide any number of earlier bumps, and only the clock is then known to have advanced. A revision that came
+ * from the clock keeps following it, or a later restore from the clock would fall below it.
+ */
+function revisionAbove(revision: number, old: readonly OldRevision[]): number {
+  const highest = Math.max(revision, ...old.map((one) => one.revision));
+  const followsClock = highest > CLOCK_REVISION_MIN || old.some(({ isLowerBound }) => isLowerBound);
+  const fromClock = Date.now() * MICROSECONDS_PER_MS + BUMP_MARGIN;
+  return followsClock && fromClock > highest ? fromClock : highest + BUMP_MARGIN;
 }
 
 async function readOldDirectory(path: string, context: Context): Promise<OldRevision> {

@@ -133,7 +133,7 @@ export function initialClusterOf(
   // After `etcdutl snapshot restore`, the configuration still lists the members of the cluster before.
   const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
   const rowless = isRaftKnown ? inRaft.filter((id) => members.every((member) => member.id !== id)) : [];
-  const problems = rowless.map((id) => `member ${formatId(id)} has no row`);
+  const problems = rowless.map((id) => `member ${formatId(id)} may be missing`);
   const entries = new Set<string>();
   for (const { id, name, peerUrls, isLearner } of members) {
     // After a restore with a new token, etcd 3.4 has two rows for each member.
@@ -152,11 +152,11 @@ export function initialClusterOf(
   if (members.length === 0) problems.push('it lists no member');
   if (problems.length === 0) return [...entries].sort().join(',');
 
-  const unknown = members.length === 0 ? ['NAME=URL'] : rowless.map((id) => `NAME-OF-${formatId(id)}=URL`);
+  if (members.length === 0) entries.add('NAME=URL');
   const hasLearner = members.some(({ isLearner }) => isLearner);
   const hint = [
     `correct the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}:`,
-    `  ${commandLine} --initial-cluster ${argument([...entries, ...unknown].sort().join(','))}`,
+    `  ${commandLine} --initial-cluster ${argument([...entries].sort().join(','))}`,
   ];
   throw new UsageError(
     'restore.membership',

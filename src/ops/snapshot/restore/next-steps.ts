@@ -1,6 +1,6 @@
 /** The steps that an operator takes after a restore, ending with the start command of each member. */
 import { isIP } from 'node:net';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { argument, pathArgument } from '../../../bytes/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
@@ -69,12 +69,15 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   if (isForOtherHosts(restored)) {
     const copies = locals.map(
       ({ dataDir, peerUrls }) =>
-        `scp -rp ${pathArgument(dataDir!)} ${hostOf(peerUrls[0]!)}:${USUAL_DATA_DIR}`,
+        `scp -rp ${pathArgument(join(dataDir!, 'member'))} ${hostOf(peerUrls[0]!)}:${USUAL_DATA_DIR}/`,
     );
     steps.push(
       {
-        text: `move the old data directory away${everywhere}`,
-        commands: [`mv ${USUAL_DATA_DIR} ${USUAL_DATA_DIR}.old-$(date +%s)`],
+        text: `move the old data away${everywhere}`,
+        commands: [
+          `mv ${USUAL_DATA_DIR}/member ${USUAL_DATA_DIR}.old-$(date +%s)`,
+          `mkdir -p -m 700 ${USUAL_DATA_DIR}`,
+        ],
       },
       { text: 'copy each directory to its host, and make the user of etcd its owner', commands: copies },
     );
@@ -136,5 +139,10 @@ function listenUrls(urls: readonly string[]): string {
       host === 'localhost' || host.startsWith('[') || isIP(host) !== 0 || !url.startsWith('http');
     return isBindable ? url : url.replace(`//${host}`, '//0.0.0.0');
   };
-  return [...new Set(urls.map(listenUrl))].join(',');
+  const listened = [...new Set(urls.map(listenUrl))];
+  // The unspecified address occupies its port on every other address too.
+  const portOf = (url: string): string | undefined => /:\d+$/.exec(url)?.[0];
+  const isCovered = (url: string): boolean =>
+    listened.some((other) => other !== url && hostOf(other) === '0.0.0.0' && portOf(other) === portOf(url));
+  return listened.filter((url) => hostOf(url) === '0.0.0.0' || !isCovered(url)).join(',');
 }

@@ -110,6 +110,7 @@ describe('a bump from an old data directory', () => {
       assert.ok(old[0]!.isLowerBound && newRevision > revision + 1e9);
       t.mock.timers.tick(1000);
       assert.equal((await auto(19, dir))!.newRevision, newRevision + 1e6);
+      assert.equal((await auto(newRevision + 5))!.newRevision, newRevision + 1e6);
     }
   });
 

@@ -116,7 +116,7 @@ describe('the members of an input', () => {
   const cases: Array<[string, Member[], bigint[] | undefined, string]> = [
     ['b is listed as a learner', [a, { ...b, isLearner: true }], undefined, 'b=http://10.0.0.2:2380'],
     ['b may have been removed', [a, b], [1n], 'b=http://10.0.0.2:2380'],
-    ['2 has no row', [a], [1n, 2n], 'NAME-OF-2=URL'],
+    ['2 may be missing', [a], [1n, 2n], 'a=http://10.0.0.1:2380'],
     ['b has no peer URL', [a, { ...b, peerUrls: [] }], undefined, 'b=URL'],
     ['it lists no member', [], undefined, 'NAME=URL'],
     ...['', 'a', '../b', 'b,c', 'b=c'].map((name): (typeof cases)[number] => [
