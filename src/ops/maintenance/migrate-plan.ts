@@ -80,8 +80,7 @@ export function planAll(state: MemberState, log: MemberLog, options: PlanOptions
   const { clusterVersion } = state.schema;
   const isBucketNewer = clusterVersionFor(target, clusterVersion) !== clusterVersion;
   const needsFix = isFixing && (found.length > 0 || isBucketNewer);
-  if (needsFix || compareMinor(options.from, target) !== 0)
-    assertNoDivergence(divergenceOf(target, state, { hasFix: needsFix }), options);
+  assertNoDivergence(divergenceOf(target, state, { hasFix: needsFix }), options);
   const fix = needsFix ? fixFor(target, state, log) : undefined;
   const remaining = fix ? leftBy(fix, found, state, options) : found;
   const steps = stepsOf(options, remaining);

@@ -236,7 +236,8 @@ async function assertDiverges(dataDir: string, to: Version, message: RegExp): Pr
       return true;
     });
   }
-  await assert.rejects(run(dataDir, to), { code: BLOCKED, hint });
+  const isDowngrade = readDatabaseSchema(databaseOf(dataDir)).clusterVersion!.slice(0, 3) > to;
+  await assert.rejects(run(dataDir, to), { code: isDowngrade ? 'migrate.diverges' : BLOCKED, hint });
   const advice = await adviceFor(dataDir, to);
   assert.match(advice, /stop all members/);
   assert.doesNotMatch(advice, /etcdkit migrate/);
