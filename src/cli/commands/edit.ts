@@ -92,6 +92,9 @@ async function readChanges({ flags, given }: EditCall): Promise<EditChanges> {
   for (const name of ['delete', 'delete-prefix', 'revoke-lease'] as const) {
     if (flags[name].includes(''))
       throw new UsageError('usage', `${flagText(name)} needs a value that is not empty`);
+    // Node replaces other bytes with this character, so the value would name another key.
+    if (flags[name].some((value) => value.includes('\ufffd')))
+      throw new UsageError('usage', `${flagText(name)} needs a value in UTF-8`);
   }
   const { compact, password: user } = flags;
   if (compact !== undefined && !/^(?:latest|[1-9]\d{0,14})$/.test(compact))

@@ -19,6 +19,7 @@ import { describeReplay, replayMember } from '../../check/member-replay.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
+import { formatId } from '../../format/ids.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -26,6 +27,7 @@ import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
+import { membershipDifferences } from '../../store/membership.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
 import { boltTarget } from '../../store/new-file.ts';
@@ -43,6 +45,7 @@ import { assertBackupUndamaged } from '../sound.ts';
 import { runningMember } from '../stopped.ts';
 import { checkedSource } from './checked-copy.ts';
 import { type EditChanges, makeChanges } from './edit-changes.ts';
+import { readBeside } from './migrate-member.ts';
 
 export interface OfflineEditOptions {
   changes: EditChanges;
@@ -144,21 +147,22 @@ async function editOpened(
 /** Returns the output, which a dry run may lack. Creates nothing, and throws if `editDatabase` would not accept it. */
 export function editOutputOf(
   path: string,
-  { output, walDir = path, isDryRun }: Omit<OfflineEditOptions, 'changes'>,
+  { output, walDir, isDryRun }: Omit<OfflineEditOptions, 'changes'>,
   context: Context,
 ): OutputFile | undefined {
-  if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir] }, context);
+  if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir ?? path] }, context);
   if (isDryRun) return undefined;
-  if (isDirectory(path)) throw inPlaceError(path);
+  if (isDirectory(path)) throw inPlaceError(path, walDir);
   throw new UsageError('usage.arguments', 'edit needs --output, or --dry-run');
 }
 
-function inPlaceError(dataDir: string): RefusedError {
+function inPlaceError(dataDir: string, walDir: string | undefined): RefusedError {
+  const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
   const hint = [
     'stop etcd on all members, copy their data directories to one host, and find the newest:',
     '  etcdkit compare DIR...',
     'edit the newest, with the changes of this command:',
-    `  etcdkit edit ${pathArgument(dataDir)} -o edited.db CHANGES`,
+    `  etcdkit edit ${pathArgument(dataDir)}${wal} -o edited.db CHANGES`,
     'restore all members from the result:',
     `  ${restoreCommand('edited.db', [dataDir])}`,
   ];
@@ -197,7 +201,9 @@ async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
     assertEditable(base, input);
     // After a kill, the last acknowledged write is among the entries that are not known to be committed.
     const { rows, replay } = await replayMember({ ...base, commit: base.wal.lastIndex }, { pacer });
-    const memberCount = base.schema.members.length;
+    const gone = await findFormerMembers(base, input, pacer);
+    for (const id of gone) rows.delete('members', Buffer.from(formatId(id)));
+    const memberCount = base.schema.members.length - gone.length;
     const peers = `this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`;
     return {
       rows,
@@ -209,6 +215,27 @@ async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
     };
   } catch (error) {
     base.close();
+    throw error;
+  }
+}
+
+/** Returns the members that have a row but are not in raft's membership, as after a restore by etcd 3.4. */
+async function findFormerMembers(
+  { schema }: Base,
+  { files, context }: OpenedInput,
+  pacer: Pacer,
+): Promise<bigint[]> {
+  // Since 3.6, etcd itself takes the members from the rows.
+  if (schema.storageVersion !== undefined) return [];
+  const paths = { walDir: files.walDir!, snapDir: join(files.memberDir!, SNAP_DIRECTORY) };
+  try {
+    const { state } = await readBeside(schema, paths, context.log, pacer);
+    // etcd 3.4 does not advance the consistent index for a change of membership.
+    const atEnd = { ...state, schema: { ...schema, consistentIndex: state.lastIndex } };
+    return membershipDifferences(atEnd).flatMap(({ id, is }) => (is === 'gone' ? id : []));
+  } catch (error) {
+    // Older segments may be damaged without harm to the base. The rows then stay as they are.
+    if (error instanceof CorruptError) return [];
     throw error;
   }
 }

@@ -224,6 +224,14 @@ describe('edit of a data directory', () => {
     assert.deepEqual([report.appliedIndex, report.revision], [4, revision + 1]);
   });
 
+  test('drops the row of a member that raft does not have', async (t) => {
+    const [file, output] = [copyFixture(scratch(t), '3.4'), join(scratch(t), 'out.db')];
+    const rows = rowsIn(databaseIn(file), 'members');
+    await editRows(file, 'members', { '4d': '{"id":77,"peerURLs":["http://10.0.0.9:2380"],"name":"old"}' });
+    await edit({ file, output }, { disarm: true });
+    assert.deepEqual(rowsIn(output, 'members'), rows);
+  });
+
   test('clears an alarm that the WAL has raised', async (t) => {
     const file = unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz', 'mi');
     const output = join(scratch(t), 'out.db');
