@@ -1,6 +1,7 @@
 // Runs the runbooks that edit a cluster on three real members, while a client writes. Then replaces one member.
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
 import { HANG_MS } from '../support/tier.ts';
@@ -204,6 +205,8 @@ for (const version of BUILT_VERSIONS) {
             await writer.stop();
 
             await book.run(blocks[1], hosts.slice(0, 1), { input });
+            const compared = readFileSync(join(hosts[0]!.home, 'compare.txt'), 'utf8');
+            assert.match(compared, /contains every acknowledged write: 3 of 3 voters were compared\n$/);
             await book.run(blocks[2], hosts, { input });
             await replaceMember(hosts, user);
             await assertAgree(

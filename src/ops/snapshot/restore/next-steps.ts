@@ -55,9 +55,8 @@ export function neededFlags(data: Data): Array<{ flag: string; value: string; re
 
 /** Returns whether the directories must be copied. Members on this host, or on a shared one, start where they are. */
 function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
-  const hosts = new Set(members.map(({ peerUrls }) => hostOf(peerUrls[0]!)));
-  const isLoopback = (host: string): boolean => /^(?:localhost|127\.[\d.]+|\[::1\])$/.test(host);
-  return isAllMembers && hosts.size === members.length && ![...hosts].every(isLoopback);
+  const hosts = new Set(members.map(machineOf));
+  return isAllMembers && hosts.size === members.length && [...hosts].some((host) => host !== 'localhost');
 }
 
 export function nextStepsOf(restored: Restored): NextStep[] {
@@ -90,7 +89,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
       steps.push({ text: `restore the same input on the hosts of ${others.join(', ')}`, commands: [] });
   }
   steps.push({
-    text: 'if etcd is configured with --wal-dir, replace its files with those of the new WAL',
+    text: 'if etcd has a --wal-dir, move that directory away, and move member/wal in its place',
     commands: [],
   });
   const commands = locals.map((member) => startCommand(member, restored));
@@ -103,7 +102,7 @@ function startCommand(member: RestoredMember, restored: Restored): string {
   const { name, peerUrls, dataDir = '', walDir = '' } = member;
   const known = oldMembers.find((old) => old.name === name && old.clientUrls.length > 0);
   const isSameHost = known?.peerUrls.some((url) => hostOf(url) === hostOf(peerUrls[0]!));
-  const neighbours = members.filter((one) => hostOf(one.peerUrls[0]!) === hostOf(peerUrls[0]!));
+  const neighbours = members.filter((one) => machineOf(one) === machineOf(member));
   const port =
     CLIENT_PORT +
     PORT_STEP *
@@ -125,6 +124,11 @@ function startCommand(member: RestoredMember, restored: Restored): string {
     ...Object.fromEntries(neededFlags(restored).map(({ flag, value }) => [flag, value])),
   };
   return ['etcd', ...Object.entries(flags).map(([flag, value]) => `--${flag} ${argument(value)}`)].join(' ');
+}
+
+/** Returns the host of a member, with one name for all loopback addresses. */
+function machineOf({ peerUrls }: RestoredMember): string {
+  return hostOf(peerUrls[0]!).replace(/^(?:127\.[\d.]+|\[::1\])$/, 'localhost');
 }
 
 function hostOf(url: string): string {
