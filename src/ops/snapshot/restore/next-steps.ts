@@ -63,7 +63,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const everywhere = members.length > 1 ? ' on every host' : '';
-  const stop = `stop etcd${everywhere} (kubeadm: move etcd.yaml out of /etc/kubernetes/manifests)`;
+  const stop = 'stop etcd on every old host (kubeadm: move etcd.yaml out of /etc/kubernetes/manifests)';
   const steps: NextStep[] = [{ text: stop, commands: ['systemctl stop etcd'] }];
   if (isForOtherHosts(restored)) {
     const copies = locals.map(

@@ -40,6 +40,20 @@ export function choiceNotes(
   return notes;
 }
 
+/** Returns a warning if an old directory has members that the restore does not replace. They may keep their quorum. */
+export function leftMemberWarnings(
+  members: ReadonlyArray<Pick<Member, 'name'>>,
+  bump: Bump | undefined,
+): string[] {
+  const names = new Set(bump?.old.flatMap(({ memberNames }) => memberNames));
+  const left = [...names].filter((name) => name !== '' && members.every((member) => member.name !== name));
+  if (left.length === 0) return [];
+  return [
+    `the old cluster also has ${left.sort().join(', ')}, which would go on serving as a second cluster`,
+    'stop them for good, or add them with --initial-cluster',
+  ];
+}
+
 /** Returns the ways in which old members or old revisions can come back. */
 export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
   const warnings = (bump?.old ?? [])

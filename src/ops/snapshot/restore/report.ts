@@ -7,7 +7,14 @@ import type { SchemaState } from '../../../store/schema/state.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { neededFlags, type NextStep, nextStepsOf } from './next-steps.ts';
-import { type Choices, choiceNotes, choiceWarnings, peerUrlNotes, startWarnings } from './pitfalls.ts';
+import {
+  choiceNotes,
+  type Choices,
+  choiceWarnings,
+  leftMemberWarnings,
+  peerUrlNotes,
+  startWarnings,
+} from './pitfalls.ts';
 import type { SpaceNeed } from './target.ts';
 
 export interface RestoredMember {
@@ -101,7 +108,11 @@ export function makeReport({ snapshot, result, choices, ...given }: Facts): Rest
     hash: result.hash,
     alarms: state.alarms,
     notes: [],
-    warnings: [...choiceWarnings(choices, given.bump), ...startWarnings(given, state)],
+    warnings: [
+      ...choiceWarnings(choices, given.bump),
+      ...leftMemberWarnings(given.members, given.bump),
+      ...startWarnings(given, state),
+    ],
     nextSteps: given.isDryRun
       ? []
       : nextStepsOf({ ...given, ...choices, oldMembers: state.members, databaseBytes: result.sizeBytes }),
