@@ -71,7 +71,11 @@ export async function restoreKeys(
   assertGuard(options);
   const { signal, disk } = context;
   const { walDir, revision, until, range } = options;
-  return await readState(path, { walDir, revision, until, report: () => {} }, context, async (state) => {
+  // The notes name the WAL entries that were skipped. Damage is rejected below.
+  const report = ({ severity, message }: Finding): void => {
+    if (severity === 'note') context.tell?.(`Note: ${message}`);
+  };
+  return await readState(path, { walDir, revision, until, report }, context, async (state) => {
     const pacer = new Pacer({ signal });
     await state.assertDigest();
     const directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });

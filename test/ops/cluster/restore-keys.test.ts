@@ -14,7 +14,7 @@ import {
 import { plainContext } from '../../../src/ops/context.ts';
 import { type Ran, runProgram } from '../../cli/program.ts';
 import { buildDatabase, put } from '../../store/database-builder.ts';
-import { fixture } from '../../support/fixtures.ts';
+import { fixture, unpacked } from '../../support/fixtures.ts';
 import { runPrinted } from '../../support/printed-command.ts';
 import { scratch } from '../../support/scratch.ts';
 import { flagsAt, serveInChild } from '../../support/served.ts';
@@ -253,4 +253,19 @@ test('does not count a key as equal if only the live one expires', async () => {
   assert.equal(keys.run('--if', 'any').exitCode, 0);
   await client.call('LeaseRevoke', { id });
   assert.deepEqual(await keys.live(), { a: '1' });
+});
+
+test('reports how it read the WAL of a member', () => {
+  const dataDir = unpacked('tail/tail-before-3.6.tar.gz', 'tail-3.6');
+  const { stderr } = runProgram([
+    'kv',
+    'restore',
+    dataDir,
+    '',
+    '--prefix',
+    '--dry-run',
+    '--endpoints',
+    endpoint,
+  ]);
+  assert.match(stderr, /^Note: entries 19 to 61 of the WAL were applied/m);
 });
