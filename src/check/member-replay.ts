@@ -8,9 +8,12 @@ import { dataVersionOf } from '../store/data-version.ts';
 import { type Replay, replayLog } from '../store/replay.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { Base, BaseKind } from './base.ts';
+import { countWrites } from './agreement/writes.ts';
 
 export interface MemberReplay extends Replay {
   base: BaseKind;
+  /** Number of writes among the skipped entries. A client may have seen them acknowledged. */
+  skippedWriteCount: number;
   /** Warnings about unused parts of the directory, and about results that may differ from what the member served. */
   warnings: string[];
 }
@@ -18,6 +21,8 @@ export interface MemberReplay extends Replay {
 interface MemberReplayOptions {
   /** The etcd version that will run on the result. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
+  /** Also applies the entries that are not known to be committed. After a kill, the last acknowledged write is among them. */
+  keepsTail?: boolean | undefined;
   /** The view through which the base is read. Defaults to a strict one. */
   view?: BackendView;
   pacer: Pacer;
@@ -34,9 +39,10 @@ export function isUpToDate({ schema, wal, warnings }: Base): boolean {
 /** Returns the rows of the member's state. Memory grows with the entries that are applied. */
 export async function replayMember(
   base: Base,
-  { targetVersion, view = new BoltView(base.database.source), pacer }: MemberReplayOptions,
+  { targetVersion, keepsTail, view = new BoltView(base.database.source), pacer }: MemberReplayOptions,
 ): Promise<{ rows: Overlay; replay: MemberReplay }> {
-  const { kind, schema, wal, commit } = base;
+  const { kind, schema, wal } = base;
+  const commit = keepsTail ? wal.lastIndex : base.commit;
   const dataVersion = dataVersionOf(schema, wal);
   const version = targetVersion ?? dataVersion;
   const rows = new Overlay(view);
@@ -46,7 +52,8 @@ export async function replayMember(
     warnings.push(
       `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`,
     );
-  return { rows, replay: { ...replay, base: kind, warnings } };
+  const skippedWriteCount = countWrites(wal.entries({ after: replay.to, upTo: wal.lastIndex }));
+  return { rows, replay: { ...replay, base: kind, skippedWriteCount, warnings } };
 }
 
 /** Returns a warning if the replay applied requests whose outcome depends on the etcd version. */
@@ -67,13 +74,20 @@ export const BASE_NAMES: Record<BaseKind, string> = {
 };
 
 /** Returns one message each for the warnings, the entries applied to the base, and the entries skipped. */
-export function describeReplay({ base, from, to, lastIndex, warnings }: MemberReplay): string[] {
+export function describeReplay(replay: MemberReplay): string[] {
+  const { base, from, to, lastIndex, skippedWriteCount, warnings } = replay;
   const applied =
     to > from
       ? `${nameEntries(from + 1, to)} applied to ${BASE_NAMES[base]}`
       : `the WAL had nothing to add to ${BASE_NAMES[base]}`;
   const skipped = `${nameEntries(to + 1, lastIndex)} skipped: not known to be committed`;
-  return [...warnings, applied, ...(lastIndex > to ? [skipped] : [])];
+  const remedy = `${plural(skippedWriteCount, 'skipped write')} may have been acknowledged; a backup by save --keep-tail has all`;
+  return [
+    ...warnings,
+    applied,
+    ...(lastIndex > to ? [skipped] : []),
+    ...(skippedWriteCount > 0 ? [remedy] : []),
+  ];
 }
 
 function nameEntries(first: number, last: number): string {

@@ -15,6 +15,7 @@ import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../store/effective-wal.ts';
 import { rangeOf } from '../../store/mvcc/key-values.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
+import { CorruptError } from '../../errors.ts';
 
 /** The keys of a lease are not in the request, so a revocation is treated as a delete of any keys. */
 const REVOCATION: RequestOp = {
@@ -39,6 +40,36 @@ export function writeOf(request: InternalRaftRequest | undefined): RequestOp | u
   if (request?.txn) return { requestTxn: request.txn };
   if (request?.deleteRange) return { requestDeleteRange: request.deleteRange };
   return request?.leaseRevoke ? REVOCATION : undefined;
+}
+
+/** Requests that change leases, users or roles without a revision. */
+const OTHER_WRITES = [
+  'leaseGrant',
+  'authEnable',
+  'authDisable',
+  'authUserAdd',
+  'authUserDelete',
+  'authUserChangePassword',
+  'authUserGrantRole',
+  'authUserRevokeRole',
+  'authRoleAdd',
+  'authRoleDelete',
+  'authRoleGrantPermission',
+  'authRoleRevokePermission',
+] as const satisfies ReadonlyArray<keyof InternalRaftRequest>;
+
+/** Counts the entries that can change keys, leases, users or roles. An entry that does not decode has no effect. */
+export function countWrites(entries: Iterable<WalEntry>): number {
+  let count = 0;
+  for (const entry of entries) {
+    try {
+      const request = v3RequestOf(entry);
+      if (writeOf(request) || OTHER_WRITES.some((name) => request?.[name])) count++;
+    } catch (error) {
+      if (!(error instanceof CorruptError)) throw error;
+    }
+  }
+  return count;
 }
 
 /** Returns the puts, deletes and reads in all branches of an operation. */

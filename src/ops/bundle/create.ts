@@ -177,7 +177,7 @@ function assertNothingLost({ log, consistentIndex = 0, kind }: Manifest, source:
   if (kind === 'running member' || log === undefined || log.lastIndex <= consistentIndex) return;
   const message = `the database of ${source} is at entry ${consistentIndex}, and its log goes on to ${log.lastIndex}`;
   throw new RefusedError('bundle.log', `${message}: without the log those writes are lost`, {
-    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${pathArgument(source)} -o FILE`,
+    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${pathArgument(source)} --keep-tail -o FILE`,
   });
 }
 

@@ -199,8 +199,7 @@ async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
   const base = await input.openBase({ pacer });
   try {
     assertEditable(base, input);
-    // After a kill, the last acknowledged write is among the entries that are not known to be committed.
-    const { rows, replay } = await replayMember({ ...base, commit: base.wal.lastIndex }, { pacer });
+    const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
     const gone = await findFormerMembers(base, input, pacer);
     for (const id of gone) rows.delete('members', Buffer.from(formatId(id)));
     const memberCount = base.schema.members.length - gone.length;

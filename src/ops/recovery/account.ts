@@ -2,7 +2,7 @@
 import { plural } from '../../bytes/humanize.ts';
 import { latin1 } from '../../bytes/order.ts';
 import { checkAgreement } from '../../check/agreement.ts';
-import { flatten, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
+import { countWrites, flatten, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
 import type { WalEntry } from '../../store/effective-wal.ts';
@@ -19,7 +19,6 @@ import type { SurvivingWal } from './merged-wal.ts';
 import { ignoreDamage } from './page-scan.ts';
 import type { Remains } from './remains.ts';
 import type { Salvaged } from './salvage.ts';
-import { writeIn } from './shared-history.ts';
 
 export interface Account {
   sources: SourceCount[];
@@ -253,12 +252,6 @@ function* distinct(...lists: Array<Iterable<AffectedKey>>): Generator<AffectedKe
       seen.add(identity);
     }
   }
-}
-
-function countWrites(entries: Iterable<WalEntry>): number {
-  let count = 0;
-  for (const entry of entries) if (writeIn(entry)) count++;
-  return count;
 }
 
 function requestIn(entry: WalEntry): ReturnType<typeof v3RequestOf> {

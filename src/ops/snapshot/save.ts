@@ -6,7 +6,7 @@ import { Pacer } from '../../bytes/pacer.ts';
 import type { StagedFile } from '../../bytes/staging.ts';
 import { type Base } from '../../check/base.ts';
 import { type MemberReplay, replayMember } from '../../check/member-replay.ts';
-import { UsageError } from '../../errors.ts';
+import { RefusedError, UsageError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { boltTarget } from '../../store/new-file.ts';
@@ -17,6 +17,7 @@ import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { assertBackupUndamaged } from '../sound.ts';
 import { runningMember } from '../stopped.ts';
+import { plural } from '../../bytes/humanize.ts';
 
 export interface SaveOptions {
   /** The data directory or the member directory. */
@@ -29,6 +30,10 @@ export interface SaveOptions {
   targetVersion?: Version | undefined;
   /** Accepts a WAL even if it belongs to a different cluster than the database. */
   isClusterIdIgnored?: boolean | undefined;
+  /** Also applies the entries that are not known to be committed. */
+  keepsTail?: boolean | undefined;
+  /** Saves what is left, even if writes at the end of the WAL are skipped or lost. */
+  acceptsLoss?: boolean | undefined;
 }
 
 export interface SaveReport extends MemberReplay {
@@ -41,7 +46,10 @@ export interface SaveReport extends MemberReplay {
   tookMs: number;
 }
 
-/** Saves a backup. Returns after it is verified and committed. The directory is not changed. */
+/**
+ * Saves a backup. Returns after it is verified and committed. The directory is not changed. Throws `recover.loss` if
+ * the backup may lack an acknowledged write, unless `acceptsLoss` is set.
+ */
 export async function saveSnapshot(options: SaveOptions, context: Context): Promise<SaveReport> {
   using input = await openInput(options.dataDir, options, context);
   input.assertSound();
@@ -63,7 +71,8 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   let base: Base | undefined;
   try {
     base = await input.openBase({ isClusterIdIgnored: options.isClusterIdIgnored, pacer });
-    const { rows, replay } = await replayMember(base, { targetVersion: options.targetVersion, pacer });
+    const { rows, replay } = await replayMember(base, { ...options, pacer });
+    if (!options.acceptsLoss) assertNoLoss(base, replay, dataDir);
     const job = { base, edits: rows.edits(), pacer };
     const written = await file.write((staged) => write(job, staged, context));
     return { ...replay, ...written, path: dataDir, output, tookMs: performance.now() - began };
@@ -72,6 +81,18 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   } finally {
     base?.close();
   }
+}
+
+function assertNoLoss({ loss }: Base, { skippedWriteCount }: MemberReplay, dataDir: string): void {
+  const refuse = (reason: string, hint: string): never => {
+    throw new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${reason}`, { hint });
+  };
+  if (loss !== undefined) refuse(loss, '--accept-loss saves what is left');
+  if (skippedWriteCount === 0) return;
+  refuse(
+    `its last ${plural(skippedWriteCount, 'write')} may not be committed`,
+    '--keep-tail applies the whole WAL; --accept-loss saves only what is known to be committed',
+  );
 }
 
 interface WriteJob {

@@ -61,14 +61,29 @@ test('includes entries that are only in the WAL, and does not change the directo
   assert.deepEqual([status.hash, status.revision, status.digest], [report.hash, 22, 'good']);
 });
 
-test('skips uncommitted entries if the cluster has other voters', async (t) => {
+test('leaves a write that may not be committed to the operator', async (t) => {
   const { dataDir, output } = given(t);
   await editRows(dataDir, 'members', {
     abc: '{"id":2748,"peerURLs":["http://10.0.0.9:2380"],"name":"other"}',
   });
   appendPuts(dataDir, ['x', 'y', 'z'], 35);
-  const report = await saveSnapshot({ dataDir, output }, context);
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.loss' });
+  const report = await saveSnapshot({ dataDir, output, acceptsLoss: true }, context);
   assert.deepEqual([report.to, report.lastIndex, report.revision], [35, 36, 21]);
+  const whole = await saveSnapshot({ dataDir, output: `${output}.all`, keepsTail: true }, context);
+  assert.deepEqual([whole.to, whole.revision], [36, 22]);
+});
+
+test('counts a change without a revision as a write, like restore', async (t) => {
+  const { folder, dataDir, output } = given(t);
+  await editRows(dataDir, 'members', {
+    abc: '{"id":2748,"peerURLs":["http://10.0.0.9:2380"],"name":"other"}',
+  });
+  const data = internalRaftRequest.encode({ header: { id: 1n }, authRoleAdd: { name: 'late' } });
+  appendTo(dataDir, (writer) => writer.entry({ type: ENTRY_TYPE.normal, term: 3, index: 34, data }));
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.loss' });
+  const target = { dataDir: join(folder, 'new') };
+  await assert.rejects(restoreSnapshot(dataDir, { target }, context), { code: 'recover.loss' });
 });
 
 test('restores a directory with its WAL and leaves no temporary files', async (t) => {

@@ -21,6 +21,8 @@ const FLAGS = {
   },
   'target-version': SHARED_FLAGS['target-version'],
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  'accept-loss': { kind: 'boolean', text: 'Save what is left, even if the last writes of the WAL are lost' },
 } as const satisfies Flags;
 
 type SaveCall = CommandCall<typeof FLAGS>;
@@ -29,7 +31,7 @@ export const save = defineCommand({
   name: 'snapshot save',
   summary: 'Save a backup from a running server or a stopped member',
   detail:
-    'Name the backup with --output or, as with etcdctl, as the argument. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, uncommitted entries are skipped and reported. The data directory is not changed.',
+    'Name the backup with --output or, as with etcdctl, as the argument. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
   operands: { usage: '[output]', min: 0, max: 1, flag: 'output', upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
@@ -54,12 +56,16 @@ async function run(call: SaveCall): Promise<void> {
   const { 'data-dir': dataDir, 'wal-dir': walDir, endpoints } = call.flags;
   const output = call.flags.output!;
   const targetVersion = parseTargetVersion(call.flags['target-version']);
-  const isClusterIdIgnored = call.flags['ignore-cluster-id'];
+  const {
+    'ignore-cluster-id': isClusterIdIgnored,
+    'keep-tail': keepsTail,
+    'accept-loss': acceptsLoss,
+  } = call.flags;
   const { saveSnapshot } = await import('../../../ops/snapshot/save.ts');
   if (dataDir !== undefined && endpoints.length === 0) {
     const context = await call.context();
     const report = await saveSnapshot(
-      { dataDir, walDir, output, targetVersion, isClusterIdIgnored },
+      { dataDir, walDir, output, targetVersion, isClusterIdIgnored, keepsTail, acceptsLoss },
       context,
     );
     if (!isSimple) for (const warning of report.warnings) context.log.warn({ path: dataDir }, warning);
@@ -75,7 +81,7 @@ async function run(call: SaveCall): Promise<void> {
       { hint: 'use the endpoint of a running server, or the data directory of a stopped one' },
     );
   }
-  for (const name of ['wal-dir', 'target-version', 'ignore-cluster-id'] as const)
+  for (const name of ['wal-dir', 'target-version', 'ignore-cluster-id', 'keep-tail', 'accept-loss'] as const)
     if (call.flags[name])
       throw new UsageError('usage.arguments', `${flagText(name)} requires ${flagText('data-dir')}`);
   const { fetchSnapshot } = await import('../../../ops/snapshot/fetch.ts');
