@@ -85,7 +85,8 @@ function agreementText({ revision, compactRevision, isAsServed, groups, leftOut 
   let text = `Data at revision ${revision}${isAsServed ? '' : `, as if all were compacted at ${compactRevision}`}\n`;
   if (first) text += line('same', `${listed(first.members)}: hash ${first.hash}`);
   for (const { hash, members } of others) text += line('other', `${listed(members)}: hash ${hash}`);
-  if (leftOut.length > 0) text += line('unknown', listed(leftOut));
+  if (leftOut.length > 0)
+    text += line('unknown', `${listed(leftOut)}: not compared, for lack of this revision`);
   return text;
 }
 

@@ -143,7 +143,9 @@ function setPassword(
   if (password.includes('\ufffd')) throw new ToolError('edit.rejected', `cannot ${doing}: it is not UTF-8`);
   const user = users.user(name);
   if (user?.options?.noPassword)
-    throw new ToolError('edit.rejected', `cannot ${doing}: the user was created without one`);
+    throw new ToolError('edit.rejected', `cannot ${doing}: the user was created without one`, {
+      hint: 'use --auth disable, and create the user again after the restore',
+    });
   // The old hash holds a random salt. A salt derived from it is unpredictable too, and equal in every run.
   const salt = createHash('sha256')
     .update(user?.password ?? '')

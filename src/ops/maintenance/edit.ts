@@ -27,7 +27,6 @@ import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
-import { membershipDifferences } from '../../store/membership.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
 import { boltTarget } from '../../store/new-file.ts';
@@ -45,7 +44,7 @@ import { assertBackupUndamaged } from '../sound.ts';
 import { runningMember } from '../stopped.ts';
 import { checkedSource } from './checked-copy.ts';
 import { type EditChanges, makeChanges } from './edit-changes.ts';
-import { readBeside } from './migrate-member.ts';
+import { readFinalMembers } from './migrate-member.ts';
 
 export interface OfflineEditOptions {
   changes: EditChanges;
@@ -200,9 +199,10 @@ async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
   try {
     assertEditable(base, input);
     const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
-    const gone = await findFormerMembers(base, input, pacer);
-    for (const id of gone) rows.delete('members', Buffer.from(formatId(id)));
-    const memberCount = base.schema.members.length - gone.length;
+    const members = (await readFinalMembers(base.schema, input.files, pacer)) ?? base.schema.members;
+    const former = base.schema.members.filter(({ id }) => members.every((member) => member.id !== id));
+    for (const { id } of former) rows.delete('members', Buffer.from(formatId(id)));
+    const memberCount = members.length;
     const peers = `this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`;
     return {
       rows,
@@ -218,33 +218,13 @@ async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
   }
 }
 
-/** Returns the members that have a row but are not in raft's membership, as after a restore by etcd 3.4. */
-async function findFormerMembers(
-  { schema }: Base,
-  { files, context }: OpenedInput,
-  pacer: Pacer,
-): Promise<bigint[]> {
-  // Since 3.6, etcd itself takes the members from the rows.
-  if (schema.storageVersion !== undefined) return [];
-  const paths = { walDir: files.walDir!, snapDir: join(files.memberDir!, SNAP_DIRECTORY) };
-  try {
-    const { state } = await readBeside(schema, paths, context.log, pacer);
-    // etcd 3.4 does not advance the consistent index for a change of membership.
-    const atEnd = { ...state, schema: { ...schema, consistentIndex: state.lastIndex } };
-    return membershipDifferences(atEnd).flatMap(({ id, is }) => (is === 'gone' ? id : []));
-  } catch (error) {
-    // Older segments may be damaged without harm to the base. The rows then stay as they are.
-    if (error instanceof CorruptError) return [];
-    throw error;
-  }
-}
-
 /** Throws unless a backup can hold everything that the member had. */
 function assertEditable({ kind, loss, warnings, wal }: Base, input: OpenedInput): void {
   const { name, walDir, files, context } = input;
   const recover = `${recoverCommand(name, walDir)} --keep-tail -o rescued.db`;
-  if (kind !== 'database' || loss !== undefined)
-    throw new CorruptError('log.start', `${name} is damaged: ${warnings[0]}`, {
+  // A member that was stopped while it installed the leader's database is not damaged.
+  if ((kind !== 'database' && kind !== 'received database') || loss !== undefined)
+    throw new CorruptError('log.start', `${name} is damaged: ${loss ?? warnings[0]}`, {
       hint: `recover it, and edit the result: ${recover}`,
     });
   const v2 = describeV2Keys({ name, snapDir: join(files.memberDir!, SNAP_DIRECTORY), wal }, context.log);

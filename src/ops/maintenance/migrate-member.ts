@@ -1,7 +1,7 @@
 /** Reads the state that decides whether a server starts from a member: small buckets, .snap files and the WAL. */
 import { join } from 'node:path';
 import type { Pacer } from '../../bytes/pacer.ts';
-import { CorruptError, type FindingSink } from '../../errors.ts';
+import { CorruptError, type FindingSink, ToolError } from '../../errors.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
 import { listSegments, type LogEnd, LogReader, type Segment } from '../../format/wal/log.ts';
@@ -9,10 +9,15 @@ import { ClusterLog } from '../../store/cluster-log.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import type { Database } from '../../store/database.ts';
 import type { MemberState } from '../../store/member-state.ts';
+import { clusterOf } from '../../store/membership.ts';
 import { readSmallRows } from '../../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
 import { listSnapDir, readSnaps } from '../../store/snap-reader.ts';
-import type { Log } from '../context.ts';
+import { replayMembership } from '../../store/v2-membership.ts';
+import { type Log, plainContext } from '../context.ts';
+import { type Input } from '../../check/kind.ts';
+import { type Member } from '../../format/proto/member-json.ts';
+import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 
 /** Paths of a member's files. */
 export interface MigrationPaths {
@@ -124,4 +129,27 @@ export async function readBeside(
   const { commit } = wal.state;
   const state = { schema, log: cluster, segments, records, commit, lastIndex, snaps, snapNames: names };
   return { state, log: wal };
+}
+
+/**
+ * Returns the members after the last entry of the WAL, according to raft's own files. Returns undefined if the input
+ * has no such files, or they are unreadable. A restore by etcdutl or etcd 3.4 leaves former members in the database.
+ */
+export async function readFinalMembers(
+  schema: SchemaState,
+  { memberDir, walDir }: Pick<Input, 'memberDir' | 'walDir'>,
+  pacer: Pacer,
+): Promise<Member[] | undefined> {
+  if (memberDir === undefined || walDir === undefined) return undefined;
+  try {
+    const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
+    const { state } = await readBeside(schema, paths, plainContext().log, pacer);
+    const tail = { after: schema.consistentIndex ?? 0, upTo: state.lastIndex };
+    // The learner limit has been a flag since etcd 3.6.
+    const limit = schema.storageVersion === undefined ? {} : { learnersMax: Infinity };
+    return replayMembership(clusterOf(state), state.log.events, { ...tail, ...limit }).members;
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    return undefined;
+  }
 }

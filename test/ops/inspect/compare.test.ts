@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../src/bytes/lock.ts';
@@ -91,6 +91,16 @@ test('ranks an unreadable file last and rejects a missing path', async () => {
   assert.equal(report.ranking[1]!.member.damage?.code, 'bolt.meta.none');
   await assert.rejects(compare([sound, join(folder, 'absent')]), { code: 'io.not-found' });
   await assert.rejects(compare([sound, folder]), { code: 'kind.unknown' });
+});
+
+test('ranks a member without a database last', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const [broken, sound] = [await member.directory(), await member.directory()];
+  rmSync(databasePath(broken));
+  assert.deepEqual(order(await compare([broken, sound])), [
+    [1, sound],
+    [2, broken],
+  ]);
 });
 
 describe('a member with a concurrent writer', () => {

@@ -1,21 +1,16 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
-import { join } from 'node:path';
 import { Pacer } from '../../../bytes/pacer.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { CorruptError, type Finding, ToolError } from '../../../errors.ts';
-import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
-import { clusterOf } from '../../../store/membership.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { BUCKETS } from '../../../store/schema/buckets.ts';
 import { readRows } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
-import { replayMembership } from '../../../store/v2-membership.ts';
-import { plainContext } from '../../context.ts';
-import { readBeside } from '../../maintenance/migrate-member.ts';
+import { readFinalMembers } from '../../maintenance/migrate-member.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
 /** A position in the raft log. */
@@ -55,7 +50,7 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
 }
 
 /**
- * Verifies a member and returns its state, including any damage. Throws if the member's files are missing or change
+ * Verifies a member and returns its state, including any damage. Throws if its files are unreadable, or change
  * while they are read.
  */
 export async function examineMember(input: OpenedInput): Promise<ComparedMember> {
@@ -63,7 +58,8 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const { kind, verdict, damageCount, findings, facts } = await verifyOpened(input);
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });
-  if (damage?.code.startsWith('io.')) throw errorOf(damage);
+  const isPartMissing = damage?.code === 'io.not-found' && files.memberDir !== undefined;
+  if (damage?.code.startsWith('io.') && !isPartMissing) throw errorOf(damage);
 
   const stored = verdict === 'UNREADABLE' ? undefined : readStored(files.database);
   const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
@@ -73,6 +69,8 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const lastIndex = numberOf('logLastIndex');
   const lastRevision = numberOf('revision');
   const compactRevision = stored?.compactRevision ?? -1;
+  const pacer = new Pacer({ signal: input.context.signal });
+  const raftMembers = stored && (await readFinalMembers(stored.schema, files, pacer));
   return {
     path,
     kind,
@@ -84,7 +82,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     clusterId,
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
-    voterIds: await readVoters(input, stored?.schema),
+    voterIds: raftMembers?.flatMap(({ id, isLearner }) => (isLearner ? [] : id)) ?? [],
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
     applied: consistentIndex === undefined ? undefined : { term, index: consistentIndex },
@@ -93,30 +91,6 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,
   };
-}
-
-/** Reads raft's own files. A restore by etcdutl or etcd 3.4 leaves the old voters in the database. */
-async function readVoters(
-  { files, context }: OpenedInput,
-  schema: SchemaState | undefined,
-): Promise<bigint[]> {
-  const { memberDir, walDir } = files;
-  if (!schema || memberDir === undefined || walDir === undefined) return [];
-  try {
-    const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
-    const { state } = await readBeside(
-      schema,
-      paths,
-      plainContext().log,
-      new Pacer({ signal: context.signal }),
-    );
-    const tail = { after: schema.consistentIndex ?? 0, upTo: state.lastIndex };
-    const { members } = replayMembership(clusterOf(state), state.log.events, tail);
-    return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
-  } catch (error) {
-    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-    return [];
-  }
 }
 
 /** Opens the database of a member; the caller closes it. */
