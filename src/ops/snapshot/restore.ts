@@ -11,6 +11,7 @@ import { withFileCause } from '../../check/file-cause.ts';
 import { recognise } from '../../check/kind.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
+import type { Member } from '../../format/proto/member-json.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
 import type { Version } from '../../store/schema/buckets.ts';
@@ -49,6 +50,7 @@ import {
   recoverTemporaryBackup,
 } from './restore/directory.ts';
 import { writeMemberFiles } from './restore/member.ts';
+import { type OldMembers, readDirectoryMembers, readOldMembers } from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
 import { DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
 import {
@@ -78,12 +80,15 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions {
 interface BackupFile {
   path: string;
   original?: OpenedInput | undefined;
+  /** Raft's members, if the input was a data directory. They overrule the rows of the backup. */
+  members?: Member[] | undefined;
 }
 
 interface Start extends BackupFile, NewCluster {
   database: Database;
   digest: DigestCheck;
   facts: SnapshotFacts;
+  oldMembers: OldMembers[];
 }
 
 /** All decisions, made before anything is written. */
@@ -145,7 +150,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
     options.owner ?? ('allMembers' in target ? undefined : ownerOfHeir(member, firstTarget.dataDir));
   const original = options.until || isDirectory(input.path) ? input : undefined;
   const report = await restoreBackup(
-    { path: recovered.output, original },
+    { path: recovered.output, original, members: original && (await readDirectoryMembers(original)) },
     { ...options, owner },
     input.context,
   );
@@ -168,14 +173,20 @@ async function restoreBackup(
     const database = openDatabase(path);
     try {
       const facts = readFacts(database, { isQuick: options.layout === 'quick' });
+      const oldMembers = await readOldMembers(options.oldDataDirs ?? [], context);
+      const listed = backup.members ? { members: backup.members } : facts.state;
       const planned =
         given ??
         (await planTargets(
           path,
-          { ...options, initialCluster: initialClusterOf(facts.state, options) },
+          { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
           context,
         ));
-      const plan = await makePlan({ ...backup, ...planned, database, digest, facts }, options, context);
+      const plan = await makePlan(
+        { ...backup, ...planned, database, digest, facts, oldMembers },
+        options,
+        context,
+      );
       const result = options.isDryRun
         ? await rehearsePlan(plan, context)
         : await build(plan, options, context);
@@ -293,14 +304,17 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     }),
     snapshot: facts,
     token: plan.token,
+    oldMembers: plan.oldMembers,
     choices: {
       isAllMembers: 'allMembers' in options.target,
       isTokenRandom: options.token === undefined && hasOwnDefaults(options),
       isKubernetes: plan.isKubernetes,
       lacksToken: isOneOfSeveral && options.token === undefined,
       lacksBump: isOneOfSeveral && options.bump === undefined,
+      isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
       isRewound: options.until !== undefined && options.bump === undefined && !bump,
-      hasUnconfirmedMembers: takesMembers(options) && facts.version === '3.4' && cluster.members.length > 1,
+      hasUnconfirmedMembers:
+        takesMembers(options) && !plan.members && facts.version === '3.4' && cluster.members.length > 1,
       isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && isDirectory(plan.original.path),
     },
     targetVersion,

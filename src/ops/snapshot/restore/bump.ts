@@ -27,8 +27,6 @@ export interface OldRevision {
   revision: number;
   /** Whether damage may hide the bump of an earlier restore. */
   isLowerBound: boolean;
-  /** Names of the members that an undamaged directory lists. */
-  memberNames: string[];
 }
 
 export interface Bump {
@@ -94,18 +92,16 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
     if (!isDataError(error)) throw error;
   };
   const undamaged = await readUndamaged(input).catch(ignoreDamage);
-  if (undamaged) return { path, ...undamaged, isLowerBound: false };
+  if (undamaged) return { path, revision: undamaged, isLowerBound: false };
   const { recoverOpened } = await import('../../recovery/recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
   // An undamaged database shows every bump. The margin covers the entries that its WAL has lost.
   const isCertain = plan !== undefined && (plan.isComplete || plan.base.kind === 'database');
-  return { path, revision: plan?.revision ?? 1, isLowerBound: !isCertain, memberNames: [] };
+  return { path, revision: plan?.revision ?? 1, isLowerBound: !isCertain };
 }
 
 /** Returns the revision of the database, plus one for each later entry. Returns undefined for a file, or for damage. */
-async function readUndamaged(
-  input: OpenedInput,
-): Promise<Pick<OldRevision, 'revision' | 'memberNames'> | undefined> {
+async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
   const pacer = new Pacer({ signal: input.context.signal });
   input.assertSound();
   if (input.files.walDir === undefined) return undefined;
@@ -115,7 +111,7 @@ async function readUndamaged(
     if (kind !== 'database' || loss !== undefined) return undefined;
     const revision = Math.max(1, newestRevision(new BoltFile(database.source)));
     const unapplied = Math.max(0, wal.lastIndex - (schema.consistentIndex ?? 0));
-    return { revision: revision + unapplied, memberNames: schema.members.map(({ name }) => name) };
+    return revision + unapplied;
   } finally {
     base.close();
   }

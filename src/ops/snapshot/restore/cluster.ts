@@ -19,6 +19,7 @@ import {
   type RestoredCluster,
 } from '../../../store/cluster-plan.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
+import type { OldMembers } from './old-members.ts';
 import type { MemberTarget, RestoreTarget } from './target.ts';
 
 export interface NewClusterOptions {
@@ -123,46 +124,59 @@ function isDirectoryName(name: string): boolean {
 
 /**
  * Returns the members of a backup in the form of `--initial-cluster`. Throws `restore.membership` if its rows do not
- * settle the new cluster. etcd 3.5.1 to 3.5.19 probably did not update the rows when it promoted or removed a member.
+ * settle the new cluster, or if a directory of the old cluster has other members. etcd 3.5.1 to 3.5.19 probably did
+ * not update the rows when it promoted or removed a member.
  */
 export function initialClusterOf(
   { members, confState }: Pick<SchemaState, 'members' | 'confState'>,
   { learners = [], commandLine = 'etcdkit restore BACKUP --all-members DIR' }: NewClusterOptions,
+  old: readonly OldMembers[] = [],
 ): string {
   const inRaft = [...(confState?.voters ?? []), ...(confState?.learners ?? [])];
   // After `etcdutl snapshot restore`, the configuration still lists the members of the cluster before.
   const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
   const rowless = isRaftKnown ? inRaft.filter((id) => members.every((member) => member.id !== id)) : [];
   const problems = rowless.map((id) => `member ${formatId(id)} may be missing`);
-  const entries = new Set<string>();
-  for (const { id, name, peerUrls, isLearner } of members) {
-    // After a restore with a new token, etcd 3.4 has two rows for each member.
-    const isUnique = members.every(
-      (other) => other.name !== name || other.peerUrls.join() === peerUrls.join(),
-    );
-    const isNamed = isUnique && isDirectoryName(name) && /^[^,=\p{Cc}]+$/u.test(name);
+  for (const member of members) {
+    const { id, name, peerUrls, isLearner } = member;
+    const isNamed = hasUsableName(member, members);
     const label = `member ${isNamed ? name : formatId(id)}`;
     if (!isNamed) problems.push(`${label} has no usable name`);
     if (peerUrls.length === 0) problems.push(`${label} has no peer URL`);
     if (isLearner && !learners.includes(name)) problems.push(`${label} is listed as a learner`);
     if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
-    const urls = peerUrls.length > 0 ? peerUrls : ['URL'];
-    for (const url of urls) entries.add(`${isNamed ? name : `NAME-OF-${formatId(id)}`}=${url}`);
   }
   if (members.length === 0) problems.push('it lists no member');
-  if (problems.length === 0) return [...entries].sort().join(',');
+  const other = old.find((one) => peerUrlsOf(one.members) !== peerUrlsOf(members));
+  if (other) problems.push(`${other.path} has other members`);
+  if (problems.length === 0) return formatCluster(members);
 
-  if (members.length === 0) entries.add('NAME=URL');
-  const hasLearner = members.some(({ isLearner }) => isLearner);
+  const proposed = other?.members ?? members;
+  const hasLearner = proposed.some(({ isLearner }) => isLearner);
   const hint = [
-    `correct the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}:`,
-    `  ${commandLine} --initial-cluster ${argument([...entries].sort().join(','))}`,
+    `check the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}:`,
+    `  ${commandLine} --initial-cluster ${argument(formatCluster(proposed) || 'NAME=URL')}`,
   ];
-  throw new UsageError(
-    'restore.membership',
-    `cannot take the members from the input: ${problems.join('; ')}`,
-    {
-      hint: hint.join('\n'),
-    },
-  );
+  const message = `cannot take the members from the input: ${problems.join('; ')}`;
+  throw new UsageError('restore.membership', message, { hint: hint.join('\n') });
+}
+
+function hasUsableName({ name, peerUrls }: Member, members: readonly Member[]): boolean {
+  // After a restore with a new token, etcd 3.4 has two rows for each member.
+  const isUnique = members.every((other) => other.name !== name || other.peerUrls.join() === peerUrls.join());
+  return isUnique && isDirectoryName(name) && /^[^,=\p{Cc}]+$/u.test(name);
+}
+
+/** Returns the value of `--initial-cluster`, with placeholders for what is unknown. */
+function formatCluster(members: readonly Member[]): string {
+  const entries = members.flatMap((member) => {
+    const name = hasUsableName(member, members) ? member.name : `NAME-OF-${formatId(member.id)}`;
+    return (member.peerUrls.length > 0 ? member.peerUrls : ['URL']).map((url) => `${name}=${url}`);
+  });
+  return [...new Set(entries)].sort().join(',');
+}
+
+/** Returns a text that is equal for clusters on the same addresses. A member has no name before its first start. */
+function peerUrlsOf(members: readonly Member[]): string {
+  return [...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort().join();
 }

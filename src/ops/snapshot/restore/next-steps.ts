@@ -28,6 +28,7 @@ interface Restored extends Data {
 }
 
 const USUAL_DATA_DIR = '/var/lib/etcd';
+const KUBEADM_STOP = 'mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/  # with kubeadm, instead';
 const CLIENT_PORT = 2379;
 /** Distance between the client ports of members on one host. */
 const PORT_STEP = 100;
@@ -63,8 +64,8 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const everywhere = members.length > 1 ? ' on every host' : '';
-  const stop = 'stop etcd on every old host (kubeadm: move etcd.yaml out of /etc/kubernetes/manifests)';
-  const steps: NextStep[] = [{ text: stop, commands: ['systemctl stop etcd'] }];
+  const stop = 'stop etcd on every old host, also on those that joined after the backup';
+  const steps: NextStep[] = [{ text: stop, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
   if (isForOtherHosts(restored)) {
     const copies = locals.map(
       ({ dataDir, peerUrls }) =>
@@ -72,7 +73,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     );
     steps.push(
       {
-        text: `move the old data away${everywhere}`,
+        text: `move the old data away${everywhere}; these commands assume --data-dir ${USUAL_DATA_DIR}`,
         commands: [
           `mv ${USUAL_DATA_DIR}/member ${USUAL_DATA_DIR}.old-$(date +%s)`,
           `mkdir -p -m 700 ${USUAL_DATA_DIR}`,

@@ -7,6 +7,7 @@ import { parseVersion } from '../../../store/schema/migrate.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { nonUtf8Name } from '../../../store/upgrade.ts';
 import { type Bump, BUMP_MARGIN } from './bump.ts';
+import type { OldMembers } from './old-members.ts';
 
 /** The defaults that a restore applied, or could not apply. */
 export interface Choices {
@@ -18,6 +19,8 @@ export interface Choices {
   lacksToken: boolean;
   lacksBump: boolean;
   isDirectoryPerHost: boolean;
+  /** Whether the amount of the bump was given as a number. */
+  isBumpFixed: boolean;
   /** Whether the input was restored to an earlier point, and no bump was chosen. */
   isRewound: boolean;
   /** Whether several members were taken from rows that no raft configuration confirms. */
@@ -26,7 +29,7 @@ export interface Choices {
 
 /** Returns notes on the token and the revision that the restore chose. */
 export function choiceNotes(
-  { isTokenRandom, isKubernetes }: Choices,
+  { isTokenRandom, isKubernetes, isBumpFixed }: Choices,
   { bump, isDryRun }: { bump: Bump | undefined; isDryRun: boolean },
 ): string[] {
   const notes = (bump?.old ?? []).map(
@@ -36,17 +39,21 @@ export function choiceNotes(
   if (isKubernetes) notes.push('the revision is raised for Kubernetes; --bump-revision 0 turns this off');
   if (bump && isKubernetes && bump.old.length === 0)
     notes.push('if this backup was restored before, pass that cluster as --old-data-dir DIR');
+  if (isBumpFixed) notes.push('if this backup was restored before, the bump must exceed that cluster too');
   if (isTokenRandom && isDryRun) notes.push('the token is random, so a real run has other ids');
   return notes;
 }
 
 /** Returns a warning if an old directory has members that the restore does not replace. They may keep their quorum. */
 export function leftMemberWarnings(
-  members: ReadonlyArray<Pick<Member, 'name'>>,
-  bump: Bump | undefined,
+  members: ReadonlyArray<Pick<Member, 'peerUrls'>>,
+  old: readonly OldMembers[],
 ): string[] {
-  const names = new Set(bump?.old.flatMap(({ memberNames }) => memberNames));
-  const left = [...names].filter((name) => name !== '' && members.every((member) => member.name !== name));
+  const urls = members.flatMap(({ peerUrls }) => peerUrls);
+  const missing = old
+    .flatMap((one) => one.members)
+    .filter(({ peerUrls }) => !peerUrls.some((url) => urls.includes(url)));
+  const left = [...new Set(missing.map(({ name, peerUrls }) => name || peerUrls.join()))];
   if (left.length === 0) return [];
   return [
     `the old cluster also has ${left.sort().join(', ')}, which would go on serving as a second cluster`,

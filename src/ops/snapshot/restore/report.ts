@@ -7,6 +7,7 @@ import type { SchemaState } from '../../../store/schema/state.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { neededFlags, type NextStep, nextStepsOf } from './next-steps.ts';
+import type { OldMembers } from './old-members.ts';
 import {
   choiceNotes,
   type Choices,
@@ -88,11 +89,12 @@ type Facts = Omit<
   | 'nextSteps'
 > & {
   choices: Choices;
+  oldMembers: readonly OldMembers[];
   snapshot: { state: SchemaState; version: Version; revision: number };
   result: DatabaseResult;
 };
 
-export function makeReport({ snapshot, result, choices, ...given }: Facts): RestoreReport {
+export function makeReport({ snapshot, result, choices, oldMembers, ...given }: Facts): RestoreReport {
   const { state, version, revision } = snapshot;
   const report: RestoreReport = {
     ...given,
@@ -110,7 +112,7 @@ export function makeReport({ snapshot, result, choices, ...given }: Facts): Rest
     notes: [],
     warnings: [
       ...choiceWarnings(choices, given.bump),
-      ...leftMemberWarnings(given.members, given.bump),
+      ...leftMemberWarnings(given.members, oldMembers),
       ...startWarnings(given, state),
     ],
     nextSteps: given.isDryRun

@@ -114,16 +114,6 @@ describe('a bump from an old data directory', () => {
     }
   });
 
-  test('warns about members of the old directory that the new cluster lacks', async (t) => {
-    const [backup, folder] = [fixture('snap/snap-3.6.db'), scratch(t)];
-    const context = plainContext({ disk: hastyDisk() });
-    const initialCluster = 'm3.6=http://h1:2380,b=http://h2:2380';
-    await restoreSnapshot(backup, { target: { allMembers: folder }, initialCluster }, context);
-    const options = { target: { allMembers: join(folder, 'out') }, oldDataDirs: [join(folder, 'b.etcd')] };
-    const { warnings } = await restoreSnapshot(backup, { ...options, isDryRun: true }, context);
-    assert.match(warnings.join(), /the old cluster also has b, which/);
-  });
-
   test('fails if the directory is missing, empty or in use', async (t) => {
     await assert.rejects(auto(19, join(scratch(t), 'none')), { code: 'io.not-found' });
     await assert.rejects(auto(19, scratch(t)), { code: 'kind.unknown' });

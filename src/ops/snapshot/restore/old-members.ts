@@ -1,0 +1,48 @@
+/**
+ * The members of the cluster that a restore replaces. A member that the restore leaves out goes on serving the old
+ * data, so the members of a backup count only while no data directory contradicts them.
+ */
+import { Pacer } from '../../../bytes/pacer.ts';
+import { isDataError } from '../../../check/base.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
+import type { OpenedInput } from '../../../input/input.ts';
+import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
+import type { Context } from '../../context.ts';
+import { readDatabaseSchema, readFinalMembers } from '../../maintenance/migrate-member.ts';
+import { openRemnant } from '../../recovery/open-remnant.ts';
+
+export interface OldMembers {
+  path: string;
+  members: Member[];
+}
+
+/** Returns the members that each data directory lists. Skips files, and directories whose members are unreadable. */
+export async function readOldMembers(paths: readonly string[], context: Context): Promise<OldMembers[]> {
+  const found: OldMembers[] = [];
+  for (const path of paths) {
+    using input = await openRemnant(path, {}, context);
+    const members = await readDirectoryMembers(input);
+    if (members) found.push({ path, members });
+  }
+  return found;
+}
+
+/** Returns raft's members of a data directory, also if its database is lost. Returns undefined if they are unknown. */
+export async function readDirectoryMembers({ files, context }: OpenedInput): Promise<Member[] | undefined> {
+  if (files.memberDir === undefined) return undefined;
+  const members = await readFinalMembers(
+    schemaOrEmpty(files.database),
+    files,
+    new Pacer({ signal: context.signal }),
+  );
+  return members?.length ? members : undefined;
+}
+
+function schemaOrEmpty(database: string): SchemaState {
+  try {
+    return readDatabaseSchema(database);
+  } catch (error) {
+    if (!isDataError(error)) throw error;
+    return decodeSchema(new Map(), { file: database, report: () => {} });
+  }
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { plainContext } from '../../../../src/ops/context.ts';
+import {
+  type RestoreOptions,
+  type RestoreReport,
+  restoreSnapshot,
+} from '../../../../src/ops/snapshot/restore.ts';
+import { hastyDisk } from '../../../support/faulty-disk.ts';
+import { fixture } from '../../../support/fixtures.ts';
+import { copyFixture, editRows } from '../../../support/member-copy.ts';
+import { scratch } from '../../../support/scratch.ts';
+import { databasePath } from '../../../support/simulated-member.ts';
+
+const BACKUP = fixture('snap/snap-3.6.db');
+const GROWN = 'b=http://h2:2380,m3.6=http://h1:2380';
+const context = plainContext({ disk: hastyDisk() });
+
+/** Returns a data directory of a cluster with other members than the backup. */
+async function grownMember(t: TestContext): Promise<string> {
+  const folder = scratch(t);
+  await restoreSnapshot(BACKUP, { target: { allMembers: folder }, initialCluster: GROWN }, context);
+  return join(folder, 'b.etcd');
+}
+
+function rehearse(t: TestContext, path: string, options: Partial<RestoreOptions>): Promise<RestoreReport> {
+  return restoreSnapshot(path, { target: { allMembers: scratch(t) }, isDryRun: true, ...options }, context);
+}
+
+test('refuses the members of a backup if the old directory has others, also without its database', async (t) => {
+  const old = await grownMember(t);
+  const expected = { code: 'restore.membership', hint: new RegExp(`--initial-cluster '?${GROWN}`) };
+  await assert.rejects(rehearse(t, BACKUP, { oldDataDirs: [old] }), expected);
+  rmSync(databasePath(old));
+  await assert.rejects(rehearse(t, BACKUP, { oldDataDirs: [old] }), expected);
+});
+
+test('warns about old members that the given cluster lacks', async (t) => {
+  const options = { oldDataDirs: [await grownMember(t)], initialCluster: 'm3.6=http://h1:2380' };
+  assert.match((await rehearse(t, BACKUP, options)).warnings.join(), /the old cluster also has b, which/);
+});
+
+test('takes the members of a directory from raft, not from its rows', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.4');
+  await editRows(dataDir, 'members', { '4d': '{"id":77,"peerURLs":["http://10.0.0.9:2380"],"name":"old"}' });
+  const { members } = await rehearse(t, dataDir, {});
+  assert.deepEqual(
+    members.map(({ name }) => name),
+    ['m3.4'],
+  );
+});
