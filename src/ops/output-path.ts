@@ -19,10 +19,13 @@ function assertNamed(path: string): void {
   if (path === '') throw new UsageError('usage', 'the path of the output is empty');
 }
 
-/** Throws `usage` if the output is inside an input directory, including through links and mounts. */
+/** Throws `usage` if the output is an input or inside one, including through links and mounts. */
 export function assertOutside(output: string, ...inputs: readonly string[]): void {
   assertNamed(output);
   const read = inputs.map(identify);
+  const own = identify(output);
+  if (own !== undefined && read.includes(own))
+    throw new UsageError('usage', `${output} is an input`, { hint: 'choose another path' });
   let last: string | undefined;
   for (let above = nearestExisting(dirname(resolve(output))); ; above += '/..') {
     const here = identify(above);

@@ -2,6 +2,7 @@
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';
 import { assertOutputName, formOf } from '../../ops/output-name.ts';
+import { assertOutside } from '../../ops/output-path.ts';
 import {
   checkConfig,
   defaultConfig,
@@ -57,6 +58,9 @@ export function configOf(
     noLock: settings.boolean('no-lock'),
   };
   checkConfig(config);
+  if (target.kind === 'mount')
+    for (const output of config.log.outputs.filter((name) => name !== 'stderr' && name !== 'stdout'))
+      assertOutside(output, target.path, target.walDir ?? target.path);
   notes.push(...tlsNotes(config));
   if (config.name === DEFAULT_NAME && target.kind === 'member') {
     notes.push({

@@ -174,7 +174,7 @@ async function restoreBackup(
     try {
       const facts = readFacts(database, { isQuick: options.layout === 'quick' });
       const oldMembers = await readOldMembers(options.oldDataDirs ?? [], context);
-      const listed = backup.members ? { members: backup.members } : facts.state;
+      const listed = backup.members ? { members: backup.members, confState: undefined } : facts.state;
       const planned =
         given ??
         (await planTargets(

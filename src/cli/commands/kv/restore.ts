@@ -35,7 +35,7 @@ const FLAGS = {
   'preview-rev': {
     kind: 'integer',
     min: 1,
-    text: 'Skip keys that changed after this cluster revision, which --dry-run prints',
+    text: 'Skip keys that are no longer as at this cluster revision, which --dry-run prints',
   },
   leases: {
     kind: 'choice',
