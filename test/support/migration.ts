@@ -4,7 +4,7 @@ import { Pacer } from '../../src/bytes/pacer.ts';
 import { type Log, plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
-import { type MemberLog, type MigrationPaths, readMember } from '../../src/ops/maintenance/migrate-member.ts';
+import { type MemberLog, type MigrationPaths, readMember } from '../../src/ops/member-reader.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate-plan.ts';
 import type { MemberState } from '../../src/store/member-state.ts';
 import { obstaclesTo } from '../../src/store/upgrade.ts';

@@ -44,7 +44,7 @@ import { assertBackupUndamaged } from '../sound.ts';
 import { runningMember } from '../stopped.ts';
 import { checkedSource } from './checked-copy.ts';
 import { type EditChanges, makeChanges } from './edit-changes.ts';
-import { readFinalMembers } from './migrate-member.ts';
+import { readFinalMembers } from '../member-reader.ts';
 
 export interface OfflineEditOptions {
   changes: EditChanges;

@@ -19,7 +19,7 @@ import {
 import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../store/upgrade.ts';
 import { afterFix, type Fix, planFix } from '../../store/upgrade-fix.ts';
 import { rebuildSteps } from '../cluster-rebuild.ts';
-import type { MemberLog } from './migrate-member.ts';
+import type { MemberLog } from '../member-reader.ts';
 
 /** The changes that a migration will make. */
 export interface MigrationPlan {

@@ -30,7 +30,7 @@ import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
 import { engineOf } from './engines.ts';
 import { assertDatabase, assertNoWriter, lockDatabase } from './exclusive.ts';
 import { stageSegment, stageSnap } from './migrate-files.ts';
-import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from './migrate-member.ts';
+import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from '../member-reader.ts';
 import { type MigrationPlan, planAll } from './migrate-plan.ts';
 import { removeLeftovers } from './replacement.ts';
 

@@ -11,7 +11,7 @@ import { listSegments } from '../../format/wal/log.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { findV2Data } from '../../store/v2-data.ts';
 import type { Context } from '../context.ts';
-import { readSegments } from './migrate-member.ts';
+import { readSegments } from '../member-reader.ts';
 
 export interface V2StoreOptions {
   dataDir: string;

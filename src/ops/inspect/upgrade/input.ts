@@ -13,7 +13,7 @@ import { changedWhileRead, hasChanged, openDatabase } from '../../../store/datab
 import type { MemberState } from '../../../store/member-state.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
-import { readBeside, schemaOf } from '../../maintenance/migrate-member.ts';
+import { readBeside, schemaOf } from '../../member-reader.ts';
 
 export interface UpgradeInput {
   input: Input;

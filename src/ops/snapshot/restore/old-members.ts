@@ -8,7 +8,7 @@ import type { Member } from '../../../format/proto/member-json.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
-import { readDatabaseSchema, readFinalMembers } from '../../maintenance/migrate-member.ts';
+import { readDatabaseSchema, readFinalMembers } from '../../member-reader.ts';
 import { openRemnant } from '../../recovery/open-remnant.ts';
 
 export interface OldMembers {
