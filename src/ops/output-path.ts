@@ -1,6 +1,6 @@
 /** Checks the path of a target before a command writes to it. */
 import { dirname, resolve } from 'node:path';
-import { entryAt, listNames, nearestExisting } from '../bytes/directory.ts';
+import { entryAt, isFile, listNames, nearestExisting } from '../bytes/directory.ts';
 import { identityOf } from '../bytes/open-file-holders.ts';
 import { RefusedError, UsageError } from '../errors.ts';
 
@@ -23,8 +23,7 @@ function assertNamed(path: string): void {
 export function assertOutside(output: string, ...inputs: readonly string[]): void {
   assertNamed(output);
   const read = inputs.map(identify);
-  const own = identify(output);
-  if (own !== undefined && read.includes(own))
+  if (isFile(output) && read.includes(identify(output)))
     throw new UsageError('usage', `${output} is an input`, { hint: 'choose another path' });
   let last: string | undefined;
   for (let above = nearestExisting(dirname(resolve(output))); ; above += '/..') {
