@@ -52,8 +52,10 @@ async function twoCommits(
   return { member, older, newer: await member.commit() };
 }
 
-function save(dataDir: string): Promise<SaveReport> {
-  return unchangedTree(dataDir, () => saveSnapshot({ dataDir, output: `${dataDir}.db` }, plainContext()));
+function save(dataDir: string, acceptsLoss = false): Promise<SaveReport> {
+  return unchangedTree(dataDir, () =>
+    saveSnapshot({ dataDir, output: `${dataDir}.db`, acceptsLoss }, plainContext()),
+  );
 }
 
 async function assertRecovers(dataDir: string, base: SaveReport['base'], expected: Buffer): Promise<void> {
@@ -110,7 +112,8 @@ test('old-directory-copied-over-newer: restores the old state', async (t) => {
   const { member, older } = await twoCommits(t);
   const dataDir = await member.directory({ cuts: [28] });
   cpSync(await member.directory({ database: older, lastIndex: 22 }), dataDir, { recursive: true });
-  await assertRecovers(dataDir, 'database', older);
+  await assert.rejects(save(dataDir), { code: 'recover.loss' });
+  assert.deepEqual(contentOf(readFileSync((await save(dataDir, true)).output)), contentOf(older));
   assert.match(
     await adviceFor(dataDir),
     /revision 21 is recoverable in part .*writes after revision 21 may be lost/,

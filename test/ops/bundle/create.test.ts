@@ -367,6 +367,6 @@ test('rejects db.gz if the WAL has entries that the database lacks', async (t) =
   await assert.rejects(bundle(dataDir, join(folder, 'y.db.gz'), { container: 'db.gz' }), {
     code: 'bundle.log',
     message: `the database of ${dataDir} is at entry 33, and its log goes on to 34: without the log those writes are lost`,
-    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${dataDir} -o FILE`,
+    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${dataDir} --keep-tail -o FILE`,
   });
 });
