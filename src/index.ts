@@ -9,7 +9,7 @@ export { hashKV, type HashKVOptions, type HashKVReport } from './ops/inspect/has
 export { compareMembers, type CompareReport } from './ops/inspect/compare.ts';
 export { type DuOptions, measureSpace, type SpaceReport } from './ops/inspect/du.ts';
 export { type HtmlReport, type HtmlReportOptions, writeHtmlReport } from './ops/report/report.ts';
-export { readState, type State, type StateOptions } from './ops/inspect/state.ts';
+export { readState, type State, type StateOptions } from './state/state.ts';
 export { type EventOptions, type KeyEvent, listEvents } from './ops/inspect/kv/events.ts';
 export { type DiffOptions, type DiffReport, diffStates } from './ops/inspect/diff/diff.ts';
 export { dumpObjects, type DumpedObject } from './ops/inspect/k8s/dump.ts';
@@ -34,7 +34,7 @@ export { recover, type RecoverOptions, type RecoverReport } from './ops/recovery
 export { verifyAgainstCluster } from './ops/cluster/cluster-match.ts';
 export { restoreKeys, type RestoreKeysOptions, type RestoreKeysReport } from './ops/cluster/restore-keys.ts';
 export { editDatabase, type OfflineEditOptions, type EditReport } from './ops/maintenance/edit.ts';
-export type { Until } from './check/until.ts';
+export type { Until } from './state/until.ts';
 export { Client, type ClientOptions } from './client/client.ts';
 export type { RequestOptions } from './client/attempts.ts';
 export { type Watch, WatchCanceledError, type ClientWatchOptions } from './client/watch.ts';

@@ -39,7 +39,7 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
     return undefined;
   }
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
-  // to replace it; see `store/start.ts`.
+  // to replace it; see `member/start.ts`.
   if (!checkPosition(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
   let isEqual = true;
   const sink = (finding: Finding): void => {

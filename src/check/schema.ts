@@ -9,7 +9,7 @@ import { isBeforeStorageVersion, parseVersion } from '../store/schema/migrate.ts
 import { ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState, schemaVersionOf, isSemanticVersion } from '../store/schema/state.ts';
-import { nonUtf8Name } from '../store/upgrade.ts';
+import { nonUtf8Name } from '../member/upgrade.ts';
 import { isCanonical } from './canonical.ts';
 import type { DatabaseWalk } from './database.ts';
 

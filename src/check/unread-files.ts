@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import { listNames } from '../bytes/directory.ts';
 import { entrySize, isRealDirectory } from '../bytes/files.ts';
-import type { Input } from './kind.ts';
+import type { Input } from '../member/paths.ts';
 import type { ByteLine } from './report.ts';
 
 /** Returns the sizes of the WAL and the raft snapshots. Used when the layer `log` is skipped. */

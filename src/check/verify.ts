@@ -22,10 +22,10 @@ import {
   splitByLayer,
   walkDatabase,
 } from './database.ts';
-import { fingerprintOf } from './fingerprint.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
-import { type Input, recognise, type RecogniseOptions } from './kind.ts';
+import { type Input, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type LevelCheck, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 
@@ -167,7 +167,7 @@ class Pass {
     pacer: Pacer,
   ): Promise<'changed' | undefined> {
     // Loaded on demand, since a backup has no WAL.
-    const { checkLog } = await import('./log.ts');
+    const { checkLog } = await import('./wal.ts');
     const input = { ...this.#input, walDir: this.#input.walDir! };
     const isComparable = this.#layers.has('content') && this.#isTreeIntact;
     const before = fingerprintOf(input);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { listNames } from '../bytes/directory.ts';
 import { argument, pathArgument } from '../bytes/shell.ts';
 import { ToolError } from '../errors.ts';
-import { isBackup, isMemberPart } from '../store/locate.ts';
+import { isBackup, isMemberPart } from '../member/locate.ts';
 import type { CommandLine } from './argv.ts';
 
 /**

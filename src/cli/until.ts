@@ -1,5 +1,5 @@
 /** Reads the value of `--until`. */
-import type { Until } from '../check/until.ts';
+import type { Until } from '../state/until.ts';
 import { UsageError } from '../errors.ts';
 import { flagText } from './flags.ts';
 import { contradiction } from './key-range.ts';

@@ -7,12 +7,12 @@
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { isLockedByOther } from '../bytes/lock.ts';
-import type { Base, BaseOptions } from '../check/base.ts';
-import { fingerprintOf } from '../check/fingerprint.ts';
-import { type Input, type LogInput, recognise, recogniseLog } from '../check/kind.ts';
+import type { Base, BaseOptions } from '../state/base.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
+import { type Input, type LogInput, recognise, recogniseLog } from '../member/paths.ts';
 import type { InputKind, LevelCheck } from '../check/report.ts';
 import { type Finding, RefusedError } from '../errors.ts';
-import { databaseOf, levelDatabaseOf, levelLockOf } from '../store/locate.ts';
+import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
 import { archiveOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
@@ -107,7 +107,7 @@ export class OpenedInput implements Disposable {
 
   /** Opens the base and the WAL of a member; the caller closes them. The code is loaded on demand. */
   async openBase(options: BaseOptions): Promise<Base> {
-    const { openBase } = await import('../check/base.ts');
+    const { openBase } = await import('../state/base.ts');
     return openBase(this.files, options);
   }
 

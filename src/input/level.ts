@@ -12,7 +12,7 @@ import { LevelView } from '../store/backend/level-files.ts';
 import { levelSource } from '../store/level-copy.ts';
 import { boltOutput, rewrite } from '../store/rewrite.ts';
 import type { Context } from './context.ts';
-import { assertRoom } from './room.ts';
+import { assertRoom } from './free-space.ts';
 
 const FILE_MODE = 0o600;
 /** Maximum number of findings kept. `verify` reports all of them. */

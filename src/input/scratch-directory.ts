@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { makeTemporaryDirectory } from '../bytes/temporary-directory.ts';
 import { ToolError } from '../errors.ts';
-import { noRoom } from './room.ts';
+import { noRoom } from './free-space.ts';
 
 const existing = new Set<ScratchDirectory>();
 

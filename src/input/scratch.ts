@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { humanizeBytes } from '../bytes/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
-import { levelDatabaseOf } from '../store/locate.ts';
+import { levelDatabaseOf } from '../member/locate.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import type { Context } from './context.ts';
 import type { LevelCopy } from './level.ts';

@@ -13,7 +13,7 @@ import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import { assertSound } from './damage.ts';
 import { PartWriter } from './part-writer.ts';
-import { assertRoom, sizeAtLeast } from './room.ts';
+import { assertRoom, sizeAtLeast } from './free-space.ts';
 
 /** Maximum number of databases listed in an error. */
 const SHOWN_CHOICES = 20;

@@ -3,13 +3,13 @@
  * file. The checks follow etcd v3.6 server/embed/config.go `Validate`, in the same order and with the same messages.
  */
 import type { Disk } from '../bytes/disk.ts';
-import type { Until } from '../check/until.ts';
+import type { Until } from '../state/until.ts';
 import { UsageError } from '../errors.ts';
 import { addressOf } from '../format/urls.ts';
 import { DEFAULT_LIMITS } from '../rpc/limits.ts';
 import type { EngineName } from '../store/backend/engine-name.ts';
 import type { ServerLog } from './log.ts';
-import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../store/cluster-plan.ts';
+import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../member/cluster-plan.ts';
 import { checkTlsInfo, NO_TLS, type TlsInfo } from './tls/tls-info.ts';
 
 /** etcd versions whose encodings and responses the server can emulate. */

@@ -10,7 +10,7 @@ import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import type { Applier, CommittedEntry } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
 import type { KeyValues } from '../store/mvcc/key-values.ts';
-import { zerosOf } from '../store/snap-file.ts';
+import { zerosOf } from '../member/snap-file.ts';
 import { BatchCommitter } from './commits.ts';
 import { Compactions } from './compactions.ts';
 import { accepted, type Applied, type Core, type Identity } from './core.ts';

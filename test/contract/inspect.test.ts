@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { COMMAND_NAMES } from '../../src/cli/commands.ts';
-import { listSegments } from '../../src/format/wal/log.ts';
+import { listSegments } from '../../src/format/wal/reader.ts';
 import { BIN } from '../cli/program.ts';
 import { fixture, memberDir, unpacked, VERSIONS } from '../support/fixtures.ts';
 import { INSPECT_CASES, type InspectCase } from '../support/inspect-commands.ts';

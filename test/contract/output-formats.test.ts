@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { COMMAND_NAMES } from '../../src/cli/commands.ts';
 import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
-import { listSegments } from '../../src/format/wal/log.ts';
+import { listSegments } from '../../src/format/wal/reader.ts';
 import { fixture } from '../support/fixtures.ts';
 import { INSPECT_CASES, type InspectCase } from '../support/inspect-commands.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';

@@ -12,7 +12,7 @@ import { Pacer } from '../../src/bytes/pacer.ts';
 import { openFile } from '../../src/bytes/source.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
-import { listSegments } from '../../src/format/wal/log.ts';
+import { listSegments } from '../../src/format/wal/reader.ts';
 import { copyBolt } from '../../src/store/rewrite.ts';
 import { fixture, memberDir, unpacked } from '../support/fixtures.ts';
 import { INSPECT_CASES, type Target } from '../support/inspect-commands.ts';

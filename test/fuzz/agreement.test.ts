@@ -6,7 +6,7 @@ import { MemorySource } from '../../src/bytes/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
-import { LenientView } from '../../src/store/mvcc/lenient-view.ts';
+import { LenientView } from '../../src/state/lenient-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { assertLog } from '../check/directories.ts';
 import { damage, flipBit, type Random, randomFor, type Run } from '../support/mutate.ts';

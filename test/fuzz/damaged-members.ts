@@ -8,7 +8,7 @@ import { formatSnapName } from '../../src/format/snap/file.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../src/store/schema/origin.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
-import type { SnapPoint } from '../../src/store/start.ts';
+import type { SnapPoint } from '../../src/member/start.ts';
 import { grant, put } from '../store/apply/state-machine.ts';
 import { deletion, text } from '../store/database-builder.ts';
 import { appendTo } from '../support/member-copy.ts';

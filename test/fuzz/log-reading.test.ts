@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { verifyLog } from '../../src/check/log-alone.ts';
+import { verifyLog } from '../../src/check/verify-wal.ts';
 import { logHeadText, writeLogEntry } from '../../src/cli/print/log-entries.ts';
 import { writeJsonRecord, writeRawRecord } from '../../src/cli/print/log-records.ts';
 import { logText } from '../../src/cli/print/log-segments.ts';

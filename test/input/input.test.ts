@@ -8,7 +8,7 @@ import { realDisk } from '../../src/bytes/disk.ts';
 import { type Finding, ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { readState } from '../../src/ops/inspect/state.ts';
+import { readState } from '../../src/state/state.ts';
 import { assertPlain, openInput } from '../../src/input/input.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';

@@ -4,7 +4,7 @@ import { copyFileSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, w
 import { dirname, join, relative } from 'node:path';
 import { withClient } from '../../src/client/with-client.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../src/format/proto/rpcpb.ts';
-import { listSegments } from '../../src/format/wal/log.ts';
+import { listSegments } from '../../src/format/wal/reader.ts';
 import { type DatabaseMap, mapDatabase, type RecordSpan } from '../fuzz/database-map.ts';
 import { identityOf, type Version as KeyVersion, versionsIn } from '../support/recovery-truth.ts';
 import {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { requestOf } from '../../src/format/proto/request.ts';
-import { listSegments, LogReader } from '../../src/format/wal/log.ts';
+import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
 import { endpointStatus, type EtcdServer } from './etcd.ts';
 
 /** Reads a WAL, and returns the entry index of each key's put and the commit index. */

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { requestOf } from '../../src/format/proto/request.ts';
-import { listSegments, LogReader } from '../../src/format/wal/log.ts';
+import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';

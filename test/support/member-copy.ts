@@ -14,7 +14,7 @@ import {
 import { basename, join, relative } from 'node:path';
 import { editBolt } from '../../src/format/bolt/tx.ts';
 import { realDisk } from '../../src/bytes/disk.ts';
-import { listSegments, type LogEnd, LogReader } from '../../src/format/wal/log.ts';
+import { listSegments, type LogEnd, LogReader } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { memberDir } from './fixtures.ts';
 

@@ -4,10 +4,10 @@ import { Pacer } from '../../src/bytes/pacer.ts';
 import { type Log, plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
-import { type MemberLog, type MigrationPaths, readMember } from '../../src/ops/member-reader.ts';
+import { type MemberLog, type MigrationPaths, readMember } from '../../src/member/reader.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate-plan.ts';
-import type { MemberState } from '../../src/store/member-state.ts';
-import { obstaclesTo } from '../../src/store/upgrade.ts';
+import type { MemberState } from '../../src/member/member-state.ts';
+import { obstaclesTo } from '../../src/member/upgrade.ts';
 
 export const databaseOf = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
 

@@ -12,7 +12,7 @@
  */
 import type { Pacer } from '../../bytes/pacer.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
-import type { EffectiveWal, EntryRange } from '../../store/effective-wal.ts';
+import type { EffectiveWal, EntryRange } from '../../member/effective-wal.ts';
 import type { RevisionReader } from './revisions.ts';
 import { canProduce, isDistinctive, mustWrite, v3RequestOf, writeOf } from './writes.ts';
 

@@ -8,10 +8,10 @@ import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { dataVersionOf } from '../../store/data-version.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { KeyValues, type Stored } from '../../store/mvcc/key-values.ts';
-import { replayLog } from '../../store/replay.ts';
+import { replayLog } from '../../member/replay.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 

@@ -6,9 +6,9 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raf
 import { Applier } from '../../store/apply/applier.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import type { WalEntry } from '../../store/effective-wal.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
-import { entriesToApply } from '../../store/replay.ts';
+import { entriesToApply } from '../../member/replay.ts';
 import type { Subject } from './subject.ts';
 import { v3RequestOf, writeOf } from './writes.ts';
 

@@ -2,7 +2,7 @@
 import type { Pacer } from '../../bytes/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import type { EffectiveWal } from '../../store/effective-wal.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 
 /** A database and the WAL of the same directory. */

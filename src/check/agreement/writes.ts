@@ -12,7 +12,7 @@ import type {
   RequestOp,
 } from '../../format/proto/rpcpb.ts';
 import { quickPut } from '../../format/wal/quick-put.ts';
-import type { WalEntry } from '../../store/effective-wal.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
 import { rangeOf } from '../../store/mvcc/key-values.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
 import { CorruptError } from '../../errors.ts';

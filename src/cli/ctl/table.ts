@@ -2,7 +2,7 @@
 import { AUTH_COMMANDS } from './auth.ts';
 import type { CtlCommand } from './command.ts';
 import { COMPLETION_COMMAND } from './completion.ts';
-import { CONTEST_COMMANDS } from './contest.ts';
+import { CONTEST_COMMANDS } from './concurrency.ts';
 import { ENDPOINT_COMMANDS } from './endpoint.ts';
 import { KV_COMMANDS } from './kv.ts';
 import { LEASE_COMMANDS } from './lease.ts';

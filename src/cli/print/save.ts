@@ -1,5 +1,5 @@
 /** Formats the report of a backup saved from a data directory: applied, rejected and skipped WAL entries. */
-import { BASE_NAMES } from '../../check/member-replay.ts';
+import { BASE_NAMES } from '../../state/member-replay.ts';
 import type { SaveReport } from '../../ops/snapshot/save.ts';
 import { humanizeBytes } from '../../bytes/humanize.ts';
 import { labeledLine as line } from './maintenance.ts';

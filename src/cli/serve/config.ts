@@ -12,7 +12,7 @@ import {
   type ServerConfig,
   type Target,
 } from '../../server/config.ts';
-import { DEFAULT_CLUSTER, DEFAULT_NAME } from '../../store/cluster-plan.ts';
+import { DEFAULT_CLUSTER, DEFAULT_NAME } from '../../member/cluster-plan.ts';
 import { parseDuration } from '../../bytes/duration.ts';
 import { flagText } from '../flags.ts';
 import { readUntil } from '../until.ts';

@@ -14,10 +14,10 @@ import { removeTree } from '../../bytes/staging.ts';
 import { temporaryPath } from '../../bytes/temporary-name.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
-import { recognise } from '../../check/kind.ts';
-import { fingerprintOf } from '../../check/fingerprint.ts';
+import { recognise } from '../../member/paths.ts';
+import { fingerprintOf } from '../../member/fingerprint.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import { levelDatabaseOf, levelLockOf } from '../../store/locate.ts';
+import { levelDatabaseOf, levelLockOf } from '../../member/locate.ts';
 import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import {
@@ -32,7 +32,7 @@ import { linkLooseFiles } from './loose-files.ts';
 import { encodeManifest, type Manifest, MANIFEST_NAME } from './manifest.ts';
 import { assertReadsBack, type ExpectedPart } from './read-back.ts';
 import { copyRunningMember, fetchDatabase } from './running-member.ts';
-import { type Survey, survey, type SurveyedPart, type SurveyOptions } from './survey.ts';
+import { type Survey, survey, type SurveyedPart, type SurveyOptions } from './build-manifest.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;

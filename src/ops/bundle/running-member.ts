@@ -11,13 +11,13 @@ import type { EndpointOptions } from '../../client/with-client.ts';
 import { CorruptError, type ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
-import { highestIndex, listSegments, type LogEnd, LogReader, type Segment } from '../../format/wal/log.ts';
+import { highestIndex, listSegments, type LogEnd, LogReader, type Segment } from '../../format/wal/reader.ts';
 import type { Context } from '../context.ts';
 import { receiveBackup } from '../snapshot/fetch.ts';
 import { extentChunks } from '../../bytes/chunks.ts';
 import type { BundleCut } from './manifest.ts';
-import { chooseMemberFiles, type LogFacts, readLogFacts } from './member-files.ts';
-import { readSmallState } from './small-state.ts';
+import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
+import { readSmallState } from '../../member/schema-reader.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;

@@ -8,7 +8,7 @@ import { humanizeBytes, plural } from '../../bytes/humanize.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import { pathArgument } from '../../bytes/shell.ts';
 import { digestHint } from '../../check/advice.ts';
-import { recognise } from '../../check/kind.ts';
+import { recognise } from '../../member/paths.ts';
 import { reportOf, stepAfter } from '../../check/verdict.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';

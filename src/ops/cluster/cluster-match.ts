@@ -16,7 +16,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Context } from '../context.ts';
-import { readOpenedState, type State } from '../inspect/state.ts';
+import { readOpenedState, type State } from '../../state/state.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../snapshot/verify.ts';
 
 const SAMPLE_SIZE = 32;

@@ -16,7 +16,7 @@ import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import type { Context } from '../context.ts';
-import { readState, type StateOptions } from '../inspect/state.ts';
+import { readState, type StateOptions } from '../../state/state.ts';
 import { REPLACED_LEASE_TTL } from '../recovery/small-buckets.ts';
 import {
   type GuardOptions,

@@ -26,7 +26,7 @@ import {
   type SpaceSums,
   sumsOf,
 } from './space/rows.ts';
-import { readOpenedState, type State } from './state.ts';
+import { readOpenedState, type State } from '../../state/state.ts';
 
 /** Number of keys processed between two checks of whether it is time to yield to the event loop. */
 const KEYS_A_LOOK = 1024;

@@ -36,7 +36,7 @@ export async function hashOpened(input: OpenedInput, options: HashKVOptions): Pr
 async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Promise<HashKVReport> {
   const { name: path, context } = input;
   // The replay module is imported here, because it is not needed to hash a single file.
-  const { describeReplay, isUpToDate, replayMember } = await import('../../check/member-replay.ts');
+  const { describeReplay, isUpToDate, replayMember } = await import('../../state/member-replay.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
   const base = await input.openBase({ pacer }).catch((error: unknown) => {
     throw advised(error, path);

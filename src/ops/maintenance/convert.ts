@@ -7,7 +7,7 @@ import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/ownership.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import { pathArgument } from '../../bytes/shell.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/staging.ts';
-import { fingerprintOf } from '../../check/fingerprint.ts';
+import { fingerprintOf } from '../../member/fingerprint.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import {
   type DataDir,
@@ -28,7 +28,7 @@ import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import { copyFile } from '../snapshot/restore/database.ts';
 import { assertFree } from '../snapshot/restore/target.ts';
-import { assertStopped } from '../stopped.ts';
+import { assertStopped } from '../../member/assert-stopped.ts';
 import { type DatabaseTarget, engineOf, ENGINES, type MaintenanceEngine } from './engines.ts';
 
 export interface ConvertOptions {

@@ -13,9 +13,9 @@ import type { Source } from '../../bytes/source.ts';
 import { freeSpace, type StagedFile } from '../../bytes/staging.ts';
 import { advised, restoreCommand } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
-import type { Base } from '../../check/base.ts';
+import type { Base } from '../../state/base.ts';
 import { checkSize } from '../../check/database.ts';
-import { describeReplay, replayMember } from '../../check/member-replay.ts';
+import { describeReplay, replayMember } from '../../state/member-replay.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
@@ -34,17 +34,17 @@ import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/r
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
-import { describeV2Keys } from '../../store/v2-data.ts';
+import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
 import { recoverCommand } from '../recovery/summary.ts';
 import { isDirectory } from '../snapshot/restore/directory.ts';
-import { assertBackupUndamaged } from '../sound.ts';
-import { runningMember } from '../stopped.ts';
+import { assertBackupUndamaged } from '../verify-staged.ts';
+import { runningMember } from '../../member/assert-stopped.ts';
 import { checkedSource } from './checked-copy.ts';
 import { type EditChanges, makeChanges } from './edit-changes.ts';
-import { readFinalMembers } from '../member-reader.ts';
+import { readFinalMembers } from '../../member/reader.ts';
 
 export interface OfflineEditOptions {
   changes: EditChanges;

@@ -8,7 +8,7 @@ import { isLockedByOther, type Lock, lockExclusive, type LockOptions } from '../
 import { type FileIdentity, identityOf, writersOf } from '../../bytes/open-file-holders.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
-import { levelLockOf } from '../../store/locate.ts';
+import { levelLockOf } from '../../member/locate.ts';
 import type { Context } from '../context.ts';
 
 /** Throws unless `path` is a database. Rejects a symbolic link to a file, because the rename would replace the link. */

@@ -14,8 +14,8 @@ import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../store/new-file.ts';
 import { BOLT_DRY_RUN, boltSource, type Edits, rewrite } from '../../store/rewrite.ts';
 import { compareMinor, isBeforeStorageVersion, type MinorVersion } from '../../store/schema/migrate.ts';
-import type { Fix } from '../../store/upgrade-fix.ts';
-import { type MemberLog, readSegments } from '../member-reader.ts';
+import type { Fix } from '../../member/upgrade-fix.ts';
+import { type MemberLog, readSegments } from '../../member/reader.ts';
 import { replacementOptions } from './replacement.ts';
 
 const SNAP_MODE = 0o644;

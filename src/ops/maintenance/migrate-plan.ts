@@ -1,8 +1,8 @@
 /** Plans the changes of a migration, or explains why it is impossible. Does no I/O. */
 import { pathArgument } from '../../bytes/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../errors.ts';
-import { divergenceOf } from '../../store/divergence.ts';
-import type { MemberState } from '../../store/member-state.ts';
+import { divergenceOf } from '../../member/divergence.ts';
+import type { MemberState } from '../../member/member-state.ts';
 import type { Edits } from '../../store/rewrite.ts';
 import {
   compareMinor,
@@ -16,10 +16,10 @@ import {
   planMigration,
   storageVersionEdits,
 } from '../../store/schema/migrate.ts';
-import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../store/upgrade.ts';
-import { afterFix, type Fix, planFix } from '../../store/upgrade-fix.ts';
+import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../member/upgrade.ts';
+import { afterFix, type Fix, planFix } from '../../member/upgrade-fix.ts';
 import { rebuildSteps } from '../cluster-rebuild.ts';
-import type { MemberLog } from '../member-reader.ts';
+import type { MemberLog } from '../../member/reader.ts';
 
 /** The changes that a migration will make. */
 export interface MigrationPlan {

@@ -12,8 +12,8 @@ import { commit, discard, type StagedFile } from '../../bytes/staging.ts';
 import { checkAgreement, throwDamage } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
-import { listSegments, type Segment } from '../../format/wal/log.ts';
-import { EffectiveWal } from '../../store/effective-wal.ts';
+import { listSegments, type Segment } from '../../format/wal/reader.ts';
+import { EffectiveWal } from '../../member/effective-wal.ts';
 import {
   compareMinor,
   detectSchema,
@@ -23,14 +23,14 @@ import {
 } from '../../store/schema/migrate.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import { obstaclesTo } from '../../store/upgrade.ts';
+import { obstaclesTo } from '../../member/upgrade.ts';
 import { advised } from '../../check/advice.ts';
 import { type Context, plainContext } from '../context.ts';
 import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
 import { engineOf } from './engines.ts';
 import { assertDatabase, assertNoWriter, lockDatabase } from './exclusive.ts';
 import { stageSegment, stageSnap } from './migrate-files.ts';
-import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from '../member-reader.ts';
+import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
 import { type MigrationPlan, planAll } from './migrate-plan.ts';
 import { removeLeftovers } from './replacement.ts';
 

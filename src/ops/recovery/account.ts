@@ -5,7 +5,7 @@ import { checkAgreement } from '../../check/agreement.ts';
 import { countWrites, flatten, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
-import type { WalEntry } from '../../store/effective-wal.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { decodeSchema } from '../../store/schema/state.ts';

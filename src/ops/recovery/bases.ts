@@ -3,7 +3,7 @@ import { compareBytes } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { checkAgreement, foreignWal } from '../../check/agreement.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
-import { type BaseKind, isContradiction } from '../../check/base.ts';
+import { type BaseKind, isContradiction } from '../../state/base.ts';
 import { CorruptError, type Finding, type ToolError } from '../../errors.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -55,7 +55,7 @@ export interface Survivors {
 /** Number of other databases with which a base is compared. */
 const COMPARED_MAX = 2;
 
-/** Returns the candidates from the newest to the oldest. For one member, the order is that of `check/base.ts`. */
+/** Returns the candidates from the newest to the oldest. For one member, the order is that of `state/base.ts`. */
 export function listCandidates(survivors: Survivors): BaseCandidate[] {
   const { databases, wals, wal, version } = survivors;
   const candidates = databases.flatMap((database) =>

@@ -6,7 +6,7 @@ import { compareBytes } from '../../bytes/order.ts';
 import type { Pacer } from '../../bytes/pacer.ts';
 import { startSha256 } from '../../bytes/sha256.ts';
 import { FileSource, readAt, type Source } from '../../bytes/source.ts';
-import { assertUndamaged } from '../../check/base.ts';
+import { assertUndamaged } from '../../state/base.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';

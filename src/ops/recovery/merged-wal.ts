@@ -1,5 +1,5 @@
 /** Combines the intact entries of the WALs of one cluster, and decides which of them are committed. */
-import type { EffectiveWal, Stretch, WalEntry } from '../../store/effective-wal.ts';
+import type { EffectiveWal, Stretch, WalEntry } from '../../member/effective-wal.ts';
 
 /** The WAL of one member. */
 export interface SurvivingWal {

@@ -3,12 +3,12 @@
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
 import type { Pacer } from '../../bytes/pacer.ts';
-import { resolveUntil, type Until } from '../../check/until.ts';
+import { resolveUntil, type Until } from '../../state/until.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
-import { dataVersionOf } from '../../store/data-version.ts';
-import type { Replay } from '../../store/replay.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
+import type { Replay } from '../../member/replay.ts';
 import { type Version } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { decodeSchema, schemaVersionOf } from '../../store/schema/state.ts';

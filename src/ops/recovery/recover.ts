@@ -13,7 +13,7 @@ import { outputTo, whileSyncing, writeTrailer } from '../../store/new-file.ts';
 import { BOLT_DRY_RUN, boltOutput, rewrite, viewSource } from '../../store/rewrite.ts';
 import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
-import { assertBackupUndamaged } from '../sound.ts';
+import { assertBackupUndamaged } from '../verify-staged.ts';
 import type { AffectedKey, Doubt, Loss } from './losses.ts';
 import { openRemnant } from './open-remnant.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from './plan.ts';

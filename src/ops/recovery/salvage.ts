@@ -7,8 +7,8 @@
  * 4. `mend.ts` makes the history consistent.
  */
 import type { Pacer } from '../../bytes/pacer.ts';
-import { canFollow, findPins, type Pin } from '../../check/retrace/pins.ts';
-import { retrace } from '../../check/retrace/retrace.ts';
+import { canFollow, findPins, type Pin } from '../../state/rebuild/anchors.ts';
+import { retrace } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';

@@ -9,7 +9,7 @@ import { keyValue } from '../../format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
-import type { EffectiveWal, Stretch, WalEntry } from '../../store/effective-wal.ts';
+import type { EffectiveWal, Stretch, WalEntry } from '../../member/effective-wal.ts';
 import { encodeRevision, REVISION_SIZE } from '../../store/mvcc/record.ts';
 import { ignoreDamage } from './page-scan.ts';
 

@@ -16,7 +16,7 @@ import {
   type SpaceSums,
   sumsOf,
 } from '../inspect/space/rows.ts';
-import type { State } from '../inspect/state.ts';
+import type { State } from '../../state/state.ts';
 
 /** Number of rows in a table of groups. */
 export const ROWS_SHOWN = 20;

@@ -8,7 +8,7 @@ import { entryAt, listNames } from '../../bytes/directory.ts';
 import { ToolError } from '../../errors.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { isLevelFile } from '../../input/file-type.ts';
-import { isMemberPart } from '../../store/locate.ts';
+import { isMemberPart } from '../../member/locate.ts';
 
 export interface SkippedFile {
   path: string;

@@ -4,7 +4,7 @@ import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { archiveOf } from '../../input/archive.ts';
-import { databaseOf } from '../../store/locate.ts';
+import { databaseOf } from '../../member/locate.ts';
 import type { SkippedFile } from './backup-list.ts';
 
 /**

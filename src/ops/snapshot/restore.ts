@@ -8,7 +8,7 @@ import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/ownership.ts';
 import { Pacer } from '../../bytes/pacer.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/staging.ts';
 import { withFileCause } from '../../check/file-cause.ts';
-import { recognise } from '../../check/kind.ts';
+import { recognise } from '../../member/paths.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';

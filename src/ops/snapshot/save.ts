@@ -4,8 +4,8 @@
  */
 import { Pacer } from '../../bytes/pacer.ts';
 import type { StagedFile } from '../../bytes/staging.ts';
-import { type Base } from '../../check/base.ts';
-import { type MemberReplay, replayMember } from '../../check/member-replay.ts';
+import { type Base } from '../../state/base.ts';
+import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
@@ -15,8 +15,8 @@ import type { Version } from '../../store/schema/buckets.ts';
 import { advised } from '../../check/advice.ts';
 import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
-import { assertBackupUndamaged } from '../sound.ts';
-import { runningMember } from '../stopped.ts';
+import { assertBackupUndamaged } from '../verify-staged.ts';
+import { runningMember } from '../../member/assert-stopped.ts';
 import { plural } from '../../bytes/humanize.ts';
 
 export interface SaveOptions {

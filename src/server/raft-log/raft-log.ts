@@ -15,7 +15,7 @@ import { type EntryInput, FrameBuffer, type FrameMark } from '../../format/wal/f
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
 import type { Version } from '../../store/schema/buckets.ts';
-import { type RaftSnapshot, saveSnapFile, snapPath, zerosOf } from '../../store/snap-file.ts';
+import { type RaftSnapshot, saveSnapFile, snapPath, zerosOf } from '../../member/snap-file.ts';
 import type { ServerLog } from '../log.ts';
 import { purgeLog, type Purged } from './purge.ts';
 import { SegmentFile } from './segment-file.ts';

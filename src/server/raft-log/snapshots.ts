@@ -3,7 +3,7 @@
  * purged. etcd v3.6 server/etcdserver/server.go (snapshot), storage.go.
  */
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import type { RaftSnapshot } from '../../store/snap-file.ts';
+import type { RaftSnapshot } from '../../member/snap-file.ts';
 import { isDiskFull } from '../failures.ts';
 import type { ServerLog } from '../log.ts';
 

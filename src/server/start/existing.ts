@@ -1,24 +1,24 @@
 /**
  * Restarts an existing member like a single-voter etcd: applies the whole WAL and starts a new term. An unsupported
  * directory is rejected before anything is modified. etcd v3.6 server/etcdserver/bootstrap.go, raft.go. See
- * `store/replay.ts` for the entries that are applied.
+ * `member/replay.ts` for the entries that are applied.
  */
 import type { Disk } from '../../bytes/disk.ts';
-import { cannotRebuild } from '../../check/base.ts';
+import { cannotRebuild } from '../../state/base.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { Users } from '../../store/apply/users.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import { dataVersionOf } from '../../store/data-version.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
-import { assertContinues } from '../../store/replay.ts';
+import { assertContinues } from '../../member/replay.ts';
 import { compareVersions, type Version, VERSIONS } from '../../store/schema/buckets.ts';
 import { parseVersion } from '../../store/schema/migrate.ts';
-import { isNewer } from '../../store/upgrade.ts';
+import { isNewer } from '../../member/upgrade.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
 import { repairLog } from './log-repair.ts';
-import type { MemberFiles } from './member-files.ts';
+import type { MemberFiles } from '../../member/startup-files.ts';
 import type { OpenMemberOptions, StartedMember } from './member-options.ts';
 import { changesToOneMember, sayWhatIsDropped } from './forced.ts';
 import { confStateOf } from './membership.ts';

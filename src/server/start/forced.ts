@@ -14,7 +14,7 @@ import { isRejection } from '../../store/apply/rejected.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import type { ServerLog } from '../log.ts';
-import type { MemberFiles } from './member-files.ts';
+import type { MemberFiles } from '../../member/startup-files.ts';
 import { namesOf } from './membership.ts';
 import type { EntryBody, OwnEntries } from './own-entries.ts';
 

@@ -10,9 +10,9 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raf
 import { internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import { v2Request } from '../../format/proto/v2pb.ts';
 import type { EntryInput } from '../../format/wal/frames.ts';
-import { VERSION_PATH } from '../../store/cluster-log.ts';
+import { VERSION_PATH } from '../../member/cluster-log.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
-import { zerosOf } from '../../store/snap-file.ts';
+import { zerosOf } from '../../member/snap-file.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import type { OwnBatch } from '../raft-log/raft-log.ts';
 import type { RequestIds } from './request-ids.ts';

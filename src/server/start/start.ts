@@ -21,12 +21,12 @@ import { engineAt, type EngineName } from '../../store/backend/engine-name.ts';
 import { invalidateAfter } from '../../store/backend/replaced-file.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
-import { receivedName } from '../../store/start.ts';
+import { receivedName } from '../../member/start.ts';
 import type { ServerLog } from '../log.ts';
 import { startNewMember } from './bootstrap.ts';
 import { assertUsable, startExistingMember } from './existing.ts';
 import { assertOneVoter, committedMembers } from './forced.ts';
-import { type MemberFiles, readMemberFiles } from './member-files.ts';
+import { type MemberFiles, readMemberFiles } from '../../member/startup-files.ts';
 import type { MemberPaths, OpenedMember, OpenMemberOptions, StartedMember } from './member-options.ts';
 
 const DIRECTORY_MODE = 0o700;

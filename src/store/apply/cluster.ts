@@ -18,7 +18,7 @@ import type {
 import { CONF_CHANGE_TYPE, type ConfChange } from '../../format/proto/raftpb.ts';
 import type { V2Request } from '../../format/proto/v2pb.ts';
 import type { Backend } from '../backend/backend.ts';
-import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../cluster-log.ts';
+import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../../member/cluster-log.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../schema/buckets.ts';
 import { rejected } from './rejected.ts';
 

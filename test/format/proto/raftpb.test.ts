@@ -7,7 +7,7 @@ import type { Zeros } from '../../../src/format/proto/field.ts';
 import { confChange, entry, ENTRY_TYPE, hardState } from '../../../src/format/proto/raftpb.ts';
 import { walSnapshot } from '../../../src/format/proto/walpb.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
-import { listSegments } from '../../../src/format/wal/log.ts';
+import { listSegments } from '../../../src/format/wal/reader.ts';
 import { SegmentReader } from '../../../src/format/wal/segment.ts';
 import { memberDir, RESTORED, restoredMemberDir, unpacked, VERSIONS } from '../../support/fixtures.ts';
 

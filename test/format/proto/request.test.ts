@@ -5,7 +5,7 @@ import { CorruptError } from '../../../src/errors.ts';
 import { isV2Request, requestName, requestOf } from '../../../src/format/proto/request.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
-import { listSegments, LogReader } from '../../../src/format/wal/log.ts';
+import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
 import { memberDir, unpacked, VERSIONS } from '../../support/fixtures.ts';
 
 interface Seen {

@@ -7,7 +7,7 @@ import { MemorySource } from '../../../src/bytes/source.ts';
 import { Writer } from '../../../src/bytes/writer.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
-import { listSegments, type Segment } from '../../../src/format/wal/log.ts';
+import { listSegments, type Segment } from '../../../src/format/wal/reader.ts';
 import { type SegmentEnd, SegmentReader, type WalRecord } from '../../../src/format/wal/segment.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
 import { memberDir, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk.ts';
 import { entry } from '../../../src/format/proto/raftpb.ts';
-import { listSegments, type LogEvent, LogReader } from '../../../src/format/wal/log.ts';
+import { listSegments, type LogEvent, LogReader } from '../../../src/format/wal/reader.ts';
 import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
 import { RESTORED, restoredMemberDir } from '../../support/fixtures.ts';

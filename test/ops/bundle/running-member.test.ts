@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { createHash } from 'node:crypto';
 import { verify } from '../../../src/check/verify.ts';
 import { statusResponse } from '../../../src/format/proto/maintenance-service.ts';
-import { listSegments } from '../../../src/format/wal/log.ts';
+import { listSegments } from '../../../src/format/wal/reader.ts';
 import { copyRunningMember } from '../../../src/ops/bundle/running-member.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import type { OpenedMember } from '../../../src/server/start/member-options.ts';

@@ -7,7 +7,7 @@ import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { checkUpgrade } from '../../../src/ops/inspect/upgrade/check.ts';
-import { readDatabaseSchema } from '../../../src/ops/member-reader.ts';
+import { readDatabaseSchema } from '../../../src/member/reader.ts';
 import { parseTarget } from '../../../src/ops/maintenance/migrate-plan.ts';
 import type { Version } from '../../../src/store/schema/buckets.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';

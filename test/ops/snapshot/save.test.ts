@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { lockExclusive } from '../../../src/bytes/lock.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
-import { listSegments } from '../../../src/format/wal/log.ts';
+import { listSegments } from '../../../src/format/wal/reader.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';

@@ -1,7 +1,7 @@
 /** A mount with all services, called without a transport. */
 import { OPEN_AUTH } from '../open-access.ts';
 import { realDisk } from '../../../src/bytes/disk.ts';
-import type { Until } from '../../../src/check/until.ts';
+import type { Until } from '../../../src/state/until.ts';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import {
   hashKvRequest,

@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { type Disk, realDisk } from '../../../src/bytes/disk.ts';
 import type { HardState } from '../../../src/format/proto/raftpb.ts';
 import type { EntryInput } from '../../../src/format/wal/frames.ts';
-import { listSegments, LogReader } from '../../../src/format/wal/log.ts';
+import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
 import { RaftLog, type RaftLogOptions } from '../../../src/server/raft-log/raft-log.ts';
 
 export const OWNER = { nodeId: 0xe000_0000_0000_0001n, clusterId: 0xc1n };

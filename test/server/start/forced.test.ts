@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
-import { listSegments, LogReader } from '../../../src/format/wal/log.ts';
+import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
 import { memberDir, restoredMemberDir, unpacked } from '../../support/fixtures.ts';
 import { appendTo, copyMember } from '../../support/member-copy.ts';
 import { openAt, rememberingLog } from '../../support/opened-member.ts';

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { SECTOR_SIZE } from '../../../src/format/wal/layout.ts';
-import { listSegments } from '../../../src/format/wal/log.ts';
+import { listSegments } from '../../../src/format/wal/reader.ts';
 import { databaseOf } from '../../support/migration.ts';
 import { beginAll, openAt } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';

@@ -16,7 +16,7 @@ import { lockExclusive } from '../../../src/bytes/lock.ts';
 import { temporaryPath } from '../../../src/bytes/temporary-name.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
-import { listSegments } from '../../../src/format/wal/log.ts';
+import { listSegments } from '../../../src/format/wal/reader.ts';
 import { buildDatabase } from '../../store/database-builder.ts';
 import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';
 import { copyFixture, copyMember, editRows, endOf, treeOf } from '../../support/member-copy.ts';

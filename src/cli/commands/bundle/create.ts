@@ -3,7 +3,7 @@ import { UsageError } from '../../../errors.ts';
 import type { Container } from '../../../ops/bundle/create.ts';
 import type { Destination } from '../../../ops/bundle/delivery.ts';
 import { formOf } from '../../../ops/output-name.ts';
-import { askedServer } from '../../asked-server.ts';
+import { askedServer } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeData, writeError, writeReport } from '../../output.ts';

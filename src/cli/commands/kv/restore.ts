@@ -4,7 +4,7 @@ import { argument, pathArgument } from '../../../bytes/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { scanOf } from '../../../store/mvcc/key-values.ts';
-import { askedCluster } from '../../asked-server.ts';
+import { askedCluster } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';

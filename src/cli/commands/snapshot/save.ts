@@ -1,6 +1,6 @@
 /** The `snapshot save` command. */
 import { UsageError } from '../../../errors.ts';
-import { askedServer } from '../../asked-server.ts';
+import { askedServer } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';

@@ -6,7 +6,7 @@ import { UsageError } from '../../../errors.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
 import type { verifySnapshot } from '../../../ops/snapshot/verify.ts';
-import { askedCluster } from '../../asked-server.ts';
+import { askedCluster } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';

@@ -10,7 +10,7 @@ import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { BUCKETS } from '../../../store/schema/buckets.ts';
 import { readRows } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
-import { readFinalMembers } from '../../member-reader.ts';
+import { readFinalMembers } from '../../../member/reader.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
 /** A position in the raft log. */

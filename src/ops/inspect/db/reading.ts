@@ -9,7 +9,7 @@ import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { assertUnchanged, type Database } from '../../../store/database.ts';
 import { advised } from '../../../check/advice.ts';
 import type { Context } from '../../context.ts';
-import { openStill } from '../../../input/still-copy.ts';
+import { openStill } from '../../../input/consistent-copy.ts';
 
 /** Maximum number of buffered findings. */
 const WAITING_MAX = 1000;

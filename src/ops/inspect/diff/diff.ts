@@ -7,7 +7,7 @@ import type { KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import type { Context } from '../../context.ts';
 import { ValueReader } from '../kv/value-reader.ts';
 import { groupingOf, type GroupingOptions } from '../space/grouping.ts';
-import type { State } from '../state.ts';
+import type { State } from '../../../state/state.ts';
 import { firstDifference, type StoredValue } from '../value-diff/stored.ts';
 import type { ValueChange } from '../value-diff/values.ts';
 import type { MatchedKey } from './pairs.ts';

@@ -5,7 +5,7 @@ import { Pacer } from '../../../bytes/pacer.ts';
 import { type ErrorCode, type FindingSink, ToolError, UsageError } from '../../../errors.ts';
 import { assertHeldRevision } from '../../../store/mvcc/held-revision.ts';
 import type { Context } from '../../context.ts';
-import { readState, type State, type StateOptions } from '../state.ts';
+import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
 
 export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionConfig' | 'walDir'> {

@@ -7,7 +7,7 @@ import { assertHeldRevision } from '../../../store/mvcc/held-revision.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../state.ts';
+import { readState } from '../../../state/state.ts';
 import { headOf, PreviousRecords } from './previous.ts';
 import { shownKeyParts, type ShownKey } from './shown-key.ts';
 

@@ -11,7 +11,7 @@ import { planOf, type RangePlan } from '../../../store/apply/range-plan.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../../store/mvcc/key-values.ts';
 import type { Context } from '../../context.ts';
-import { readState, type State, type StateOptions } from '../state.ts';
+import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { headerOf } from './header.ts';
 import { type Order, OrderedKeys } from './ordered.ts';
 import type { ShownKey } from './shown-key.ts';

@@ -1,11 +1,11 @@
 /** Builds the response header that a server with the same state would send. */
 import type { FindingSink } from '../../../errors.ts';
 import type { ResponseHeader } from '../../../format/proto/kvpb.ts';
-import { listSegments } from '../../../format/wal/log.ts';
+import { listSegments } from '../../../format/wal/reader.ts';
 import { schemaRows } from '../../../store/backend/stored-rows.ts';
-import { walOwnerOf } from '../../../store/identity.ts';
+import { walOwnerOf } from '../../../member/identity.ts';
 import { decodeSchema } from '../../../store/schema/state.ts';
-import type { State } from '../state.ts';
+import type { State } from '../../../state/state.ts';
 
 /** Returns the header. Malformed member rows are passed to `report`. */
 export function headerOf(

@@ -11,7 +11,7 @@ import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { Context } from '../../context.ts';
 import { PreviousRecords } from './previous.ts';
 import { shownKeyParts } from './shown-key.ts';
-import { readState, type State, type StateOptions } from '../state.ts';
+import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import type { ValueChange } from '../value-diff/values.ts';
 
 export interface HistoryOptions extends Pick<StateOptions, 'until' | 'encryptionConfig'> {

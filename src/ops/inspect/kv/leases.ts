@@ -7,7 +7,7 @@ import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.t
 import { leaseWords } from '../../../store/mvcc/key-value.ts';
 import { LeaseIdSet } from '../../../store/schema/lease-ids.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../state.ts';
+import { readState } from '../../../state/state.ts';
 import { OrderedKeys } from './ordered.ts';
 
 export interface LeaseOptions {

@@ -8,7 +8,7 @@ import type { Pair } from '../../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../../store/mvcc/key-table.ts';
 import { joinLease, valueFieldSize } from '../../../store/mvcc/key-value.ts';
 import { encodeRevision, RecordView } from '../../../store/mvcc/record.ts';
-import type { State, StoredAt } from '../state.ts';
+import type { State, StoredAt } from '../../../state/state.ts';
 import { PART_SIZE, shownKeyParts, type ShownKey } from './shown-key.ts';
 
 const RECORD_WORDS = 10;

@@ -4,7 +4,7 @@ import { schemaRows } from '../../../store/backend/stored-rows.ts';
 import { type Row } from '../../../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../state.ts';
+import { readState } from '../../../state/state.ts';
 
 export interface SchemaOptions {
   walDir: string | undefined;

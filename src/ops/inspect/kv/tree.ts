@@ -7,7 +7,7 @@ import { Pacer } from '../../../bytes/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import type { Context } from '../../context.ts';
-import { readState, type StateOptions } from '../state.ts';
+import { readState, type StateOptions } from '../../../state/state.ts';
 
 export interface TreeOptions extends Pick<StateOptions, 'until'> {
   /** Byte prefix of the keys to list. */

@@ -3,7 +3,7 @@
  * case is common, because keys are often written in sorted order.
  */
 import type { KeyEntry } from '../../../store/mvcc/key-directory.ts';
-import type { State } from '../state.ts';
+import type { State } from '../../../state/state.ts';
 import { PART_SIZE } from './shown-key.ts';
 
 const WINDOW_SIZE = 64 << 10;

@@ -2,9 +2,9 @@
 import { dirname } from 'node:path';
 import { pathArgument } from '../../../bytes/shell.ts';
 import { restoreCommand } from '../../../check/advice.ts';
-import type { Input } from '../../../check/kind.ts';
+import type { Input } from '../../../member/paths.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
-import type { ObstacleKind } from '../../../store/upgrade.ts';
+import type { ObstacleKind } from '../../../member/upgrade.ts';
 import { rebuildSteps } from '../../cluster-rebuild.ts';
 import { pathBetween } from './order.ts';
 

@@ -1,6 +1,6 @@
 /**
  * `upgrade check`: checks whether another etcd version can start from the input and work as before. It also lists the
- * steps to take before the upgrade. The rules for starting a server are in `store/upgrade.ts`. This module adds the
+ * steps to take before the upgrade. The rules for starting a server are in `member/upgrade.ts`. This module adds the
  * checks for problems that appear while the server runs.
  */
 import { pathArgument } from '../../../bytes/shell.ts';
@@ -8,13 +8,13 @@ import { type Finding, ToolError } from '../../../errors.ts';
 import type { InputKind } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
-import { ClusterLog } from '../../../store/cluster-log.ts';
-import { divergenceOf } from '../../../store/divergence.ts';
-import { clusterOf } from '../../../store/membership.ts';
-import { DEFAULT_QUOTA } from '../../../store/start.ts';
+import { ClusterLog } from '../../../member/cluster-log.ts';
+import { divergenceOf } from '../../../member/divergence.ts';
+import { clusterOf } from '../../../member/membership.ts';
+import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
-import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../store/upgrade.ts';
+import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
 import type { Context } from '../../context.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';

@@ -5,7 +5,7 @@
 import { type Finding, ToolError } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_NAMES } from '../../../format/proto/rpcpb.ts';
-import { clusterOf } from '../../../store/membership.ts';
+import { clusterOf } from '../../../member/membership.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import { compareMinor, isBeforeStorageVersion, parseVersion } from '../../../store/schema/migrate.ts';
 import type { Downgrade } from '../../../store/schema/state.ts';

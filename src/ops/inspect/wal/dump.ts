@@ -9,12 +9,12 @@ import { CorruptError, findingOf, type FindingSink } from '../../../errors.ts';
 import type { Metadata } from '../../../format/proto/memberpb.ts';
 import type { HardState, SnapshotMetadata } from '../../../format/proto/raftpb.ts';
 import { parseSnapName, readSnapFile } from '../../../format/snap/file.ts';
-import type { Position } from '../../../format/wal/log.ts';
+import type { Position } from '../../../format/wal/reader.ts';
 import type { WalRecord } from '../../../format/wal/segment.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import type { Context } from '../../context.ts';
 import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
-import { EntriesInForce } from './in-force.ts';
+import { EntriesInForce } from './effective-entries.ts';
 import { entryIndexOf, type RecordContent, recordContent } from './record.ts';
 import { type OpenLog, openLog, walkLog } from './walk.ts';
 

@@ -9,7 +9,7 @@ import { internalRaftRequest } from '../../../format/proto/rpcpb.ts';
 import { v2Request } from '../../../format/proto/v2pb.ts';
 import { record as recordMessage, walSnapshot } from '../../../format/proto/walpb.ts';
 import { FRAME_WORD_SIZE, RECORD_TYPE } from '../../../format/wal/layout.ts';
-import { LogReader } from '../../../format/wal/log.ts';
+import { LogReader } from '../../../format/wal/reader.ts';
 import type { SegmentEnd, WalRecord } from '../../../format/wal/segment.ts';
 import { contentOf } from './entry.ts';
 import { recordContent } from './record.ts';

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import type { FindingSink } from '../../../errors.ts';
 import { type EntryKind, kindOfPath } from '../../../format/datadir.ts';
 import type { Metadata } from '../../../format/proto/memberpb.ts';
-import { highestIndex, type LogEvent } from '../../../format/wal/log.ts';
+import { highestIndex, type LogEvent } from '../../../format/wal/reader.ts';
 import { oldSegments } from '../../../format/wal/name.ts';
 import type { SegmentEnd } from '../../../format/wal/segment.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';

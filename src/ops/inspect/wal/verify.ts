@@ -1,5 +1,5 @@
 /** `wal verify`: verifies a WAL and checks that it matches the other files of its member. */
-import { verifyLog } from '../../../check/log-alone.ts';
+import { verifyLog } from '../../../check/verify-wal.ts';
 import type { Layer, VerifyReport } from '../../../check/report.ts';
 import type { Finding } from '../../../errors.ts';
 import { openInput } from '../../../input/input.ts';

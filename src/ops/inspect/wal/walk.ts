@@ -6,7 +6,7 @@ import { statSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { Pacer } from '../../../bytes/pacer.ts';
 import { type FindingSink, ToolError } from '../../../errors.ts';
-import { listSegments, type LogEvent, LogReader, type Segment } from '../../../format/wal/log.ts';
+import { listSegments, type LogEvent, LogReader, type Segment } from '../../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 
 /** A listing of a WAL directory. */

@@ -5,7 +5,7 @@
 import { latin1 } from '../../../bytes/order.ts';
 import { Pacer } from '../../../bytes/pacer.ts';
 import type { Source } from '../../../bytes/source.ts';
-import { isDataError } from '../../../check/base.ts';
+import { isDataError } from '../../../state/base.ts';
 import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { OpenedInput } from '../../../input/input.ts';

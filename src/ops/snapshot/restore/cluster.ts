@@ -17,7 +17,7 @@ import {
   DEFAULT_TOKEN,
   planCluster,
   type RestoredCluster,
-} from '../../../store/cluster-plan.ts';
+} from '../../../member/cluster-plan.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import type { OldMembers } from './old-members.ts';
 import type { MemberTarget, RestoreTarget } from './target.ts';

@@ -17,7 +17,7 @@ import {
 import { ORIGIN_KEY } from '../../../store/schema/origin.ts';
 import { encodeIndex } from '../../../store/schema/rows.ts';
 import type { Bump } from './bump.ts';
-import { plannedConfState, type RestoredCluster } from '../../../store/cluster-plan.ts';
+import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
 import type { SnapshotFacts } from './source.ts';
 
 /** The term in which a restored cluster's members joined. */

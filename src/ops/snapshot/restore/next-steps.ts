@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { argument, pathArgument } from '../../../bytes/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
-import { DEFAULT_QUOTA } from '../../../store/start.ts';
+import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import type { RestoredMember } from './report.ts';
 
 /** One step, with the commands that carry it out. */

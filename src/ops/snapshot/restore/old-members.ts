@@ -3,12 +3,12 @@
  * data, so the members of a backup count only while no data directory contradicts them.
  */
 import { Pacer } from '../../../bytes/pacer.ts';
-import { isDataError } from '../../../check/base.ts';
+import { isDataError } from '../../../state/base.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
-import { readDatabaseSchema, readFinalMembers } from '../../member-reader.ts';
+import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
 import { openRemnant } from '../../recovery/open-remnant.ts';
 
 export interface OldMembers {

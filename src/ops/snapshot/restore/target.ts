@@ -8,7 +8,7 @@ import { isTemporaryName } from '../../../bytes/temporary-name.ts';
 import { RefusedError, ToolError, UsageError } from '../../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
-import { DEFAULT_NAME } from '../../../store/cluster-plan.ts';
+import { DEFAULT_NAME } from '../../../member/cluster-plan.ts';
 
 /** Final directories of one member. */
 export interface MemberTarget {

@@ -1,6 +1,6 @@
 /** The log lines that etcdutl writes during a restore. */
 import { formatId } from '../../../format/ids.ts';
-import type { RestoredCluster } from '../../../store/cluster-plan.ts';
+import type { RestoredCluster } from '../../../member/cluster-plan.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import type { Context } from '../../context.ts';
 import type { Bump } from './bump.ts';

@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import { Pacer } from '../../../../src/bytes/pacer.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { PreviousRecords } from '../../../../src/ops/inspect/kv/previous.ts';
-import { readState } from '../../../../src/ops/inspect/state.ts';
+import { readState } from '../../../../src/state/state.ts';
 import { KeyTable } from '../../../../src/store/mvcc/key-table.ts';
 import { eachRecord } from '../../../../src/store/mvcc/records.ts';
 import { scratch } from '../../../support/scratch.ts';

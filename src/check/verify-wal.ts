@@ -1,0 +1,78 @@
+/**
+ * Verifies only the layer `log`, for a member's directory or a bare WAL directory. Reads only the small buckets of the
+ * database, to compare them with the WAL.
+ */
+import { Pacer } from '../bytes/pacer.ts';
+import { findingOf, type FindingSink, ToolError } from '../errors.ts';
+import { openDatabase } from '../store/database.ts';
+import { readSmallRows } from '../store/schema/rows.ts';
+import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
+import { type LogInput, recogniseLog } from '../member/paths.ts';
+import { checkLog } from './wal.ts';
+import { Findings, type VerifyReport } from './report.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
+import type { VerifyOptions } from './verify.ts';
+
+type LogOptions = Omit<VerifyOptions, 'layers' | 'isQuick'>;
+
+/**
+ * Verifies the WAL at `path`. Findings are reported only after confirming that the WAL did not change during the check.
+ * Throws only on an interrupt or a bug.
+ */
+export async function verifyLog(path: string, options: LogOptions = {}): Promise<VerifyReport> {
+  const report = await verifyInput(path, options);
+  for (const finding of report.findings) options.onFinding?.(finding);
+  return report;
+}
+
+async function verifyInput(path: string, options: LogOptions): Promise<VerifyReport> {
+  let input: LogInput;
+  try {
+    input = recogniseLog(path, options);
+  } catch (error) {
+    return unreadable(path, 'unknown', error, options.damage);
+  }
+  for (let left = TRIES; left > 0; left--) {
+    const before = fingerprintOf(input);
+    try {
+      const report = await checkOnce(path, input, options);
+      if (fingerprintOf(input) === before) return report;
+    } catch (error) {
+      // Try again if the files changed, because a running server may have renamed or removed some of them.
+      if (fingerprintOf(input) !== before) continue;
+      if (error instanceof ToolError && error.code === 'interrupted') throw error;
+      return unreadable(path, input.kind, error, options.damage);
+    }
+  }
+  return changed(path, input.kind, input.walDir);
+}
+
+async function checkOnce(path: string, input: LogInput, options: LogOptions): Promise<VerifyReport> {
+  const findings = new Findings();
+  const sink = findings.layer('log');
+  options.damage?.forEach(sink);
+  const state = input.database === undefined ? undefined : readState(input.database, sink);
+  const pacer = new Pacer({ signal: options.signal, progress: options.progress });
+  const report = { path, kind: input.kind, bytes: [], facts: state ? versionFacts(state) : {} };
+  const starts = await checkLog({ ...report, input, state, sink, pacer });
+  return reportOf(findings, { ...report, starts });
+}
+
+/** Reads the small buckets. Ignores damage, because the check of the database reports it. */
+function readState(path: string, sink: FindingSink): SchemaState | undefined {
+  const report = (): void => {};
+  try {
+    const database = openDatabase(path, report);
+    try {
+      return decodeSchema(readSmallRows(database.bolt), { file: path, report });
+    } finally {
+      database.close();
+    }
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    const message = `the WAL is checked without its database, which cannot be read: ${error.message}`;
+    sink({ ...findingOf(error, 'note'), message });
+    return undefined;
+  }
+}

@@ -1,0 +1,283 @@
+/**
+ * The layer `log` of verify: checks the WAL segments and their CRC chain, the raft snapshots, and that WAL, snapshots
+ * and database belong together.
+ */
+import { join } from 'node:path';
+import { listNames } from '../bytes/directory.ts';
+import { entrySize, pathExists } from '../bytes/files.ts';
+import type { Pacer } from '../bytes/pacer.ts';
+import { openFile, readAt, type Source } from '../bytes/source.ts';
+import {
+  CorruptError,
+  type ErrorCode,
+  type Finding,
+  type FindingSink,
+  findingOf,
+  type Severity,
+  ToolError,
+} from '../errors.ts';
+import type { Snapshot } from '../format/proto/raftpb.ts';
+import { envelope } from '../format/proto/snappb.ts';
+import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
+import { decodeV2Store, type DecodedV2Store } from '../format/snap/v2store.ts';
+import { listSegments, type LogReader } from '../format/wal/reader.ts';
+import type { EffectiveWal } from '../member/effective-wal.ts';
+import { VERSIONS } from '../store/schema/buckets.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { checkPosition } from './agreement/position.ts';
+import { isCanonical } from './canonical.ts';
+import { type LogInput, memberDatabaseOf } from '../member/paths.ts';
+import type { ByteLine, StartReport, VerifyReport } from './report.ts';
+import { missingCommitted, scanWal } from '../member/wal-reading.ts';
+import { judgeStart } from './start.ts';
+import type { WalScan, NamedSnap } from '../member/wal-scan.ts';
+
+export interface LogCheckOptions {
+  input: LogInput;
+  state: SchemaState | undefined;
+  sink: FindingSink;
+  bytes: ByteLine[];
+  facts: VerifyReport['facts'];
+  pacer: Pacer;
+  /** The database, if its records are to be compared with the WAL. */
+  source?: Source | undefined;
+}
+
+/**
+ * Checks the WAL and the raft snapshots. Returns the starting point of each etcd version, or an empty list if there is
+ * no WAL.
+ */
+export async function checkLog(options: LogCheckOptions): Promise<StartReport[]> {
+  const { input, state, sink, bytes, facts } = options;
+  const { walDir } = input;
+  const found = (code: ErrorCode, severity: Severity, message: string, file = walDir, hint?: string): void =>
+    sink({ code, severity, where: { file }, message, ...(hint ? { hint } : {}) });
+
+  if (!pathExists(walDir)) {
+    readSnaps(options);
+    found(
+      'log.start',
+      'fatal',
+      `there is no WAL at ${walDir}: a server would start a new cluster on this database`,
+      walDir,
+      'pass --wal-dir if the WAL is elsewhere',
+    );
+    return [];
+  }
+  const { segments, others } = listSegments(walDir);
+  checkOtherNames(others, options, found);
+  const { snaps, names, unreadable } = readSnaps(options);
+  if (segments.length === 0) {
+    found(
+      'log.start',
+      'fatal',
+      `there is no segment in ${walDir}: a server would start a new cluster on this database`,
+    );
+    return [];
+  }
+  let isWhole = true;
+  let isUndamaged = true;
+  const walSink: FindingSink = (finding) => {
+    if (finding.severity === 'fatal') isWhole = false;
+    if (finding.severity !== 'note') isUndamaged = false;
+    sink(finding);
+  };
+  const wal = await scanWal(segments, walSink, options.pacer);
+  const scan = { wal, snaps, snapNames: names, isWhole };
+  accountLog(wal.reader, bytes);
+  const missing = missingCommitted(wal);
+  if (missing) found('log.tail', 'lossy', missing);
+  const obstacle = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
+  checkSnapRecords(scan, input, found);
+  reportUnreadable(unreadable, scan, sink);
+  addFacts(scan, facts);
+  if (obstacle !== undefined) return VERSIONS.map((version) => ({ version, obstacle }));
+  return state ? judgeStart(scan, state, found) : [];
+}
+
+type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
+
+function checkOtherNames(others: string[], { input, bytes }: LogCheckOptions, found: Found): void {
+  for (const name of others) {
+    const path = join(input.walDir, name);
+    const size = entrySize(path);
+    bytes.push({
+      what: name.endsWith('.tmp') ? 'next segment, preallocated' : 'other files',
+      bytes: size,
+      status: 'skipped',
+    });
+    if (/^[01]\.tmp$/.test(name)) continue;
+    if (name.endsWith('.broken')) found('log.leftover', 'note', `${name} was set aside by a repair`, path);
+    else if (name !== 'lost+found') found('wal.name', 'note', `${name} is not an etcd file`, path);
+  }
+}
+
+function accountLog(reader: LogReader, bytes: ByteLine[]): void {
+  let read = 0;
+  let rest = 0;
+  for (const { sizeBytes, readBytes } of reader.summaries) {
+    read += readBytes;
+    rest += sizeBytes - readBytes;
+  }
+  bytes.push({ what: 'log records', bytes: read, status: 'checked' });
+  if (rest > 0) bytes.push({ what: 'log, preallocated or unread', bytes: rest, status: 'skipped' });
+}
+
+/** Compares the database with the WAL. If an entry cannot be applied by any etcd version, returns the reason. */
+async function compareDatabase(wal: EffectiveWal, options: LogCheckOptions): Promise<string | undefined> {
+  const { state: schema, source, facts, pacer } = options;
+  if (schema && !source) checkPosition({ schema, wal, sink: options.sink });
+  if (!schema || !source) return undefined;
+  let obstacle: string | undefined;
+  const sink: FindingSink = (finding) => {
+    if (finding.code === 'agreement.entry') obstacle = finding.message;
+    options.sink(finding);
+  };
+  // Loaded on demand: the check of a backup does not need the code that applies entries.
+  const { checkAgreement, viewForComparison } = await import('./agreement.ts');
+  const rows = viewForComparison(source);
+  const comparison = await checkAgreement({ file: source.name, rows, schema, wal, sink, pacer });
+  if (comparison) {
+    facts['revisionsAboveCompaction'] = comparison.revisionCount;
+    facts['revisionsCompared'] = comparison.comparedCount;
+    facts['keysCompared'] = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
+  }
+  return obstacle;
+}
+
+/** Term of a raft snapshot written by `snapshot restore`. A server never uses it: the first leader has term 2. */
+const RESTORE_TERM = 1;
+
+function checkSnapRecords({ wal, snaps }: WalScan, input: LogInput, found: Found): void {
+  const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
+  for (const { name, term, index } of snaps) {
+    const path = join(input.memberDir!, 'snap', name);
+    const record = records.find((one) => one.index === index);
+    if (!record && term === RESTORE_TERM && wal.segments[0]!.sequence === 0 && wal.lastIndex > index)
+      found(
+        'snap.orphan',
+        'lossy',
+        `${name} was written by a restore, but the WAL is from before that restore`,
+        path,
+      );
+    else if (!record)
+      found(
+        'snap.orphan',
+        'note',
+        `${name} has no record in the WAL: it was left by a crash, or its record was purged`,
+        path,
+      );
+    else if (record.term !== term) {
+      found(
+        'wal.snapshot.mismatch',
+        'lossy',
+        `${name} has term ${term}, but its record in the WAL has term ${record.term}`,
+        path,
+      );
+    }
+  }
+}
+
+/** A .snap file that does not decode. */
+interface UnreadableSnap {
+  index: number;
+  finding: Finding;
+}
+
+/**
+ * Reports .snap files that do not decode. If the WAL covers the index of a file but has no record of it, the file was
+ * left by a crash and is reported only as a note.
+ */
+function reportUnreadable(
+  unreadable: UnreadableSnap[],
+  { wal: { reader, segments } }: WalScan,
+  sink: FindingSink,
+): void {
+  const begin = segments[0]!.index;
+  for (const { index, finding } of unreadable) {
+    const isNamed = reader.snapshots.some(({ snapshot }) => snapshot.index === index);
+    const message = `${finding.message}: left by a crash, since the WAL has no record of it`;
+    sink(isNamed || index < begin ? finding : { ...finding, severity: 'note', message });
+  }
+}
+
+function readSnaps({ input, sink, bytes }: LogCheckOptions): {
+  snaps: NamedSnap[];
+  names: string[];
+  unreadable: UnreadableSnap[];
+} {
+  const directory = join(input.memberDir ?? input.walDir, 'snap');
+  const names = input.memberDir === undefined ? [] : listNames(directory).reverse();
+  const snaps: NamedSnap[] = [];
+  const unreadable: UnreadableSnap[] = [];
+  for (const name of names) {
+    const path = join(directory, name);
+    if (path === memberDatabaseOf(input.memberDir!)) continue;
+    const size = entrySize(path);
+    const parsed = name.endsWith('.snap') ? parseSnapName(name) : undefined;
+    if (!parsed) {
+      bytes.push({ what: 'other files', bytes: size, status: 'skipped' });
+      reportOther(name, path, sink);
+      continue;
+    }
+    bytes.push({ what: 'raft snapshots', bytes: size, status: 'checked' });
+    try {
+      const { snapshot, store } = readSnap(path);
+      const { index, term, confState } = snapshot.metadata;
+      if (index !== parsed.index || term !== parsed.term) {
+        sink({
+          code: 'snap.name',
+          severity: 'lossy',
+          where: { file: path },
+          message: `${name} holds term ${term}, index ${index}`,
+        });
+      }
+      snaps.push({ name, term, index, confState, store });
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      unreadable.push({ index: parsed.index, finding: findingOf(error) });
+    }
+  }
+  return { snaps, names, unreadable };
+}
+
+function readSnap(path: string): { snapshot: Snapshot; store: DecodedV2Store } {
+  const source = openFile(path);
+  try {
+    const snapshot = readSnapFile(source);
+    if (!isCanonical(envelope, readAt(source, 0, source.size))) {
+      throw new CorruptError('snap.malformed', 'the envelope around the snapshot is not as etcd writes it', {
+        where: { file: path, offset: 0 },
+      });
+    }
+    return { snapshot, store: decodeV2Store(snapshot.data ?? new Uint8Array(), { file: path }) };
+  } finally {
+    source.close();
+  }
+}
+
+function reportOther(name: string, path: string, sink: FindingSink): void {
+  const note = (message: string): void =>
+    sink({ code: 'log.leftover', severity: 'note', where: { file: path }, message });
+  if (name.endsWith('.snap.db') || name === 'lost+found') return;
+  if (name.endsWith('.broken')) note(`${name} was set aside because it could not be read`);
+  else if (name.startsWith('db.tmp') || name.startsWith('tmp'))
+    note(`${name} was left behind by an interrupted run, and may be removed`);
+  else note(`${name} is not an etcd file`);
+}
+
+function addFacts({ wal: { reader }, snaps }: WalScan, facts: VerifyReport['facts']): void {
+  if (reader.metadata) {
+    facts['memberId'] = reader.metadata.nodeId.toString(16);
+    facts['clusterId'] = reader.metadata.clusterId.toString(16);
+  }
+  facts['logEntries'] = reader.entryCount;
+  if (reader.firstIndex !== undefined) facts['logFirstIndex'] = reader.firstIndex;
+  if (reader.lastIndex !== undefined) {
+    facts['logLastIndex'] = reader.lastIndex;
+    facts['logLastTerm'] = reader.lastTerm;
+  }
+  facts['logCommit'] = reader.state?.commit ?? 0;
+  if (reader.end) facts['logEnd'] = reader.end.verdict;
+  facts['raftSnapshots'] = snaps.length;
+}

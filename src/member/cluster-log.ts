@@ -1,0 +1,136 @@
+/**
+ * Collects the WAL entries that concern the cluster itself: versions, downgrades, members, and v2 requests, which newer
+ * servers cannot read. Source: etcd v3.6 server/etcdserver/apply_v2.go.
+ */
+import { parseId } from '../format/ids.ts';
+import { attributesOf, decodeObject } from '../format/proto/member-json.ts';
+import { hasNonUtf8Text } from '../format/proto/message.ts';
+import { type ConfChange, confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
+import { requestName, requestOf } from '../format/proto/request.ts';
+import { ALARM_ACTION, type InternalRaftRequest } from '../format/proto/rpcpb.ts';
+import type { V2Request } from '../format/proto/v2pb.ts';
+import type { LogEvent } from '../format/wal/reader.ts';
+import { quickPut } from '../format/wal/quick-put.ts';
+
+/** An entry that concerns the cluster. */
+export type ClusterEvent = { index: number } & (
+  | { kind: 'version'; version: string }
+  | { kind: 'downgrade'; targetVersion: string; isEnabled: boolean }
+  | { kind: 'attributes'; id: bigint; name: string; clientUrls: string[] }
+  | { kind: 'change'; change: ConfChange }
+  /** An entry for etcd's tests, which only servers of this version or later may read. */
+  | { kind: 'version-test'; version: string }
+);
+
+export const VERSION_PATH = '/0/version';
+/** Matches the v2 path of a member's attributes. As in etcd, the pattern is not anchored. */
+export const ATTRIBUTES_PATH = /\/0\/members\/([0-9A-Fa-f]{1,16})\/attributes/;
+
+export class ClusterLog {
+  events: ClusterEvent[] = [];
+  /** Indexes of v2 requests, ascending. */
+  v2Indexes: number[] = [];
+  /**
+   * Indexes of the custom v2 requests, on which etcd 3.6 and later panic. Every v2 request is custom except for the two
+   * kinds that etcd 3.5 writes itself.
+   */
+  customIndexes: number[] = [];
+  /** Method and path of the first custom v2 request, such as `PUT /1/key`. */
+  firstCustom: string | undefined;
+  /** Indexes of entries with a string that is not UTF-8, ascending. */
+  nonUtf8Indexes: number[] = [];
+  /** Index of the last entry that can change which writes are allowed: an alarm or an auth request. */
+  lastAccessChange = 0;
+  /** Index of the last compaction request for each revision. */
+  readonly compactions = new Map<number, number>();
+  /** Term of the entry passed to the constructor, if the WAL holds it. */
+  termAtIndex: number | undefined;
+  readonly #index: number | undefined;
+
+  /** If `index` is given, the term of the entry at that index is stored in `termAtIndex`. */
+  constructor(index?: number) {
+    this.#index = index;
+  }
+
+  /** Processes the next WAL event. Throws `proto.malformed` for an entry that does not decode. */
+  add(event: LogEvent): void {
+    if (event.kind === 'truncate') this.#truncate(event.index);
+    else if (event.kind === 'entry') this.#entry(event);
+  }
+
+  #truncate(from: number): void {
+    const isKept = (index: number): boolean => index < from;
+    this.events = this.events.filter(({ index }) => isKept(index));
+    this.nonUtf8Indexes = this.nonUtf8Indexes.filter(isKept);
+    this.v2Indexes = this.v2Indexes.filter(isKept);
+    this.customIndexes = this.customIndexes.filter(isKept);
+    if (this.customIndexes.length === 0) this.firstCustom = undefined;
+    if (this.#index !== undefined && this.#index >= from) this.termAtIndex = undefined;
+  }
+
+  #entry({ index, term, type, data, at }: LogEvent & { kind: 'entry' }): void {
+    if (index === this.#index) this.termAtIndex = term;
+    if (type === ENTRY_TYPE.confChange) {
+      const { context, ...change } = confChange.decode(data, at);
+      this.events.push({
+        index,
+        kind: 'change',
+        change: context ? { ...change, context: context.slice() } : change,
+      });
+    } else if (type === ENTRY_TYPE.normal && !quickPut(data)) {
+      const request = requestOf(data, at);
+      if (request.kind === 'v2') this.#v2(index, request.request);
+      else if (request.kind === 'v3') this.#v3(index, request.request);
+    }
+  }
+
+  #v3(index: number, request: InternalRaftRequest): void {
+    if (hasNonUtf8Text(request)) this.nonUtf8Indexes.push(index);
+    if (changesAccess(request)) this.lastAccessChange = Math.max(this.lastAccessChange, index);
+    if (request.compaction) this.compactions.set(Number(request.compaction.revision), index);
+    const { clusterVersionSet, clusterMemberAttrSet, downgradeInfoSet, downgradeVersionTest } = request;
+    if (clusterVersionSet) this.events.push({ index, kind: 'version', version: clusterVersionSet.ver });
+    else if (downgradeInfoSet) {
+      const { enabled, ver } = downgradeInfoSet;
+      this.events.push({ index, kind: 'downgrade', targetVersion: enabled ? ver : '', isEnabled: enabled });
+    } else if (clusterMemberAttrSet) {
+      const { memberId, memberAttributes } = clusterMemberAttrSet;
+      const { name = '', clientUrls = [] } = memberAttributes ?? {};
+      this.events.push({ index, kind: 'attributes', id: memberId, name, clientUrls });
+    } else if (downgradeVersionTest)
+      this.events.push({ index, kind: 'version-test', version: downgradeVersionTest.ver });
+  }
+
+  #v2(index: number, request: V2Request): void {
+    this.v2Indexes.push(index);
+    if (isCustomRequest(request)) {
+      this.firstCustom ??= `${request.method} ${request.path}`;
+      this.customIndexes.push(index);
+    } else if (request.path === VERSION_PATH)
+      this.events.push({ index, kind: 'version', version: request.val });
+    else {
+      const id = parseId(ATTRIBUTES_PATH.exec(request.path)![1]!.toLowerCase());
+      const attributes = attributesOf(decodeObject(request.val, {}), {});
+      if (id !== undefined) this.events.push({ index, kind: 'attributes', id, ...attributes });
+    }
+  }
+}
+
+/**
+ * Returns whether a request can change which writes are allowed. A change of users or roles counts only while auth is
+ * enabled, which shows as a user name in the request header.
+ */
+function changesAccess(request: InternalRaftRequest): boolean {
+  const { alarm, authEnable, authDisable, header } = request;
+  if (alarm) return alarm.action !== ALARM_ACTION.get;
+  if (authEnable || authDisable) return true;
+  return Boolean(header?.username) && (requestName(request)?.startsWith('auth') ?? false);
+}
+
+/**
+ * Returns whether etcd 3.6 and later panic on a v2 request. These versions convert two kinds of v2 request to v3
+ * requests, and panic on all others.
+ */
+export function isCustomRequest({ method, path }: V2Request): boolean {
+  return method !== 'PUT' || !(path === VERSION_PATH || ATTRIBUTES_PATH.test(path));
+}

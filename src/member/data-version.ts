@@ -1,0 +1,21 @@
+/** Determines the etcd version of a member's data. */
+import type { EffectiveWal } from './effective-wal.ts';
+import { compareVersions, knownVersion, type Version } from '../store/schema/buckets.ts';
+import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+
+/**
+ * Returns the newer of the database's schema version and cluster version. For a missing or new database, returns the
+ * last cluster version in the WAL, or else `fallback`.
+ */
+export function dataVersionOf(
+  schema: SchemaState | undefined,
+  wal: EffectiveWal | undefined,
+  fallback: Version = '3.6',
+): Version {
+  const isUsed = schema?.consistentIndex !== undefined || schema?.storageVersion !== undefined;
+  const marks = isUsed
+    ? [schemaVersionOf(schema), schema.clusterVersion]
+    : [wal?.cluster.events.findLast((event) => event.kind === 'version')?.version];
+  const versions = marks.flatMap((mark) => knownVersion(mark ?? '') ?? []);
+  return versions.sort(compareVersions).at(-1) ?? fallback;
+}

@@ -1,0 +1,302 @@
+/**
+ * The effective WAL: the entries that neither a later entry nor a received raft snapshot has replaced.
+ *
+ * One pass builds a sparse index, after which any range of entries can be read in either direction.
+ * Source: etcd v3.6 server/storage/wal/wal.go.
+ */
+import type { Pacer } from '../bytes/pacer.ts';
+import { prefixOf } from '../bytes/source.ts';
+import { findingOf, type FindingSink, ToolError } from '../errors.ts';
+import { entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
+import type { WalSnapshot } from '../format/proto/walpb.ts';
+import { quickEntry } from '../format/wal/entry.ts';
+import { RECORD_TYPE } from '../format/wal/layout.ts';
+import { type LogEvent, LogReader, type Position, type Segment } from '../format/wal/reader.ts';
+import { SegmentReader } from '../format/wal/segment.ts';
+import type { CommittedEntry } from '../store/apply/applier.ts';
+import { ClusterLog } from './cluster-log.ts';
+import { changedWhileRead } from '../store/database.ts';
+
+/** An entry and the position of its record. `data` is valid until the next entry is read. */
+export interface WalEntry extends CommittedEntry {
+  at: Position;
+}
+
+/** The entries with `after < index <= upTo`. */
+export interface EntryRange {
+  after: number;
+  upTo: number;
+}
+
+interface ScanOptions {
+  pacer: Pacer;
+  /** Receives a finding for each damage. If it is omitted, the first damage is thrown as `CorruptError`. */
+  findings?: FindingSink;
+  onEvent?: (event: LogEvent) => void;
+  /** Reads every intact record, also after a tear. Requires `findings`. */
+  readsPastTear?: boolean;
+}
+
+/** Consecutive entries between two gaps of a WAL. Damage and received raft snapshots cause gaps. */
+export interface Stretch {
+  firstIndex: number;
+  lastIndex: number;
+  /** Index up to which the WAL shows that these entries are committed. */
+  commit: number;
+  termAt(index: number): number | undefined;
+  entries(range: EntryRange): Generator<WalEntry>;
+}
+
+/** Consecutive entries of one term in one segment. A run is read into memory as a whole. */
+interface Run {
+  file: string;
+  /** Offset of the first frame. */
+  start: number;
+  /** An offset at or after the end of the last frame. */
+  end: number;
+  firstIndex: number;
+  lastIndex: number;
+  term: number;
+}
+
+const RUN_BYTES = 256 << 10;
+/** Upper bound for the bytes that frame, record and entry add to the data of an entry. */
+const FRAME_OVERHEAD_MAX = 128;
+const NO_DATA = new Uint8Array();
+
+export class EffectiveWal {
+  readonly segments: readonly Segment[];
+  /**
+   * The reader that scanned the WAL. It provides the metadata, the last HardState, the snapshot records and the
+   * position at which the WAL ends.
+   */
+  readonly reader: LogReader;
+  readonly cluster = new ClusterLog();
+  /** Highest index at which `--force-new-cluster` has replaced an entry; 0 if there is none. */
+  lastForcedIndex = 0;
+  /** Whether the WAL continues after the initial membership changes. */
+  hasNormalEntry = false;
+  /** Whether the member was created by a restore, or damage hides whether it was. */
+  isRestored = false;
+  /** Whether damage was found after the last entry so far. */
+  isEndDamaged = false;
+  #runs: Run[] = [];
+  /** The stretches before the last gap. */
+  readonly #earlier: Stretch[] = [];
+  /** Last commit index that is known to refer to the entries in `#runs`. */
+  #runsCommit = 0;
+  /** Index of the last raft snapshot that was received from a leader. */
+  #receivedIndex = 0;
+  /** A received raft snapshot that is not yet known to be committed. */
+  #pendingSnapshot: WalSnapshot | undefined;
+  /**
+   * The last time that entries were overwritten: the term of the new entries, and the last index of the old entries.
+   */
+  #conflict: { term: number; lastIndex: number } | undefined;
+
+  private constructor(segments: readonly Segment[], { findings, readsPastTear = false }: ScanOptions) {
+    this.segments = segments;
+    const report: FindingSink = (finding) => {
+      if (finding.severity !== 'note') {
+        this.isEndDamaged = true;
+        if (readsPastTear && !this.hasNormalEntry) this.isRestored = true;
+      }
+      findings!(finding);
+    };
+    this.reader = new LogReader(segments, findings ? { findings: report, readsPastTear } : {});
+  }
+
+  /** Reads and verifies every record once. */
+  static async scan(segments: readonly Segment[], options: ScanOptions): Promise<EffectiveWal> {
+    const { pacer, findings, onEvent } = options;
+    const wal = new EffectiveWal(segments, options);
+    for (const event of wal.reader.events()) {
+      onEvent?.(event);
+      try {
+        wal.#add(event);
+      } catch (error) {
+        if (!findings || !(error instanceof ToolError) || event.kind !== 'entry') throw error;
+        findings({ ...findingOf(error), message: `entry ${event.index}: ${error.message}` });
+      }
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+    return wal;
+  }
+
+  /** Index of the first entry; `lastIndex + 1` if there are no entries. */
+  get firstIndex(): number {
+    return this.#runs[0]?.firstIndex ?? this.lastIndex + 1;
+  }
+
+  /** Index of the last entry. If there are no entries, this is the index just before the next entry to be written. */
+  get lastIndex(): number {
+    return this.#runs.at(-1)?.lastIndex ?? Math.max(this.#receivedIndex, (this.segments[0]?.index ?? 0) - 1);
+  }
+
+  /** Commit index of the last HardState. It can be lower than the consistent index of the database. */
+  get commit(): number {
+    return this.reader.state?.commit ?? 0;
+  }
+
+  /** The reason why the WAL alone does not hold the whole state; undefined if it is complete. */
+  get whyIncomplete(): string | undefined {
+    if (this.firstIndex > 1) return `the WAL begins at entry ${this.firstIndex}`;
+    if (this.isRestored) return 'the WAL lacks the keys of the backup that this member was restored from';
+    return undefined;
+  }
+
+  /** Returns the term of an entry, or undefined if the WAL does not hold it. */
+  termAt(index: number): number | undefined {
+    return termIn(this.#runs, index);
+  }
+
+  /** Yields the entries of a range. Throws `backup.changing` if a segment has changed since the scan. */
+  entries(range: EntryRange, direction: 'forward' | 'backward' = 'forward'): Generator<WalEntry> {
+    return this.#read(this.#runs, range, direction);
+  }
+
+  /** Returns all stretches in WAL order. The last one holds the effective entries, if there are any. */
+  stretches(): Stretch[] {
+    return [...this.#earlier, ...this.#currentStretch()];
+  }
+
+  #currentStretch(): Stretch[] {
+    const runs = this.#runs;
+    if (runs.length === 0) return [];
+    const { firstIndex, lastIndex } = this;
+    return [
+      {
+        firstIndex,
+        lastIndex,
+        commit: Math.min(this.#runsCommit, lastIndex),
+        termAt: (index) => termIn(runs, index),
+        entries: (range) => this.#read(runs, range, 'forward'),
+      },
+    ];
+  }
+
+  #endStretch(): void {
+    this.#earlier.push(...this.#currentStretch());
+    this.#runs = [];
+  }
+
+  *#read(all: readonly Run[], { after, upTo }: EntryRange, direction: string): Generator<WalEntry> {
+    const runs = all.filter(({ firstIndex, lastIndex }) => lastIndex > after && firstIndex <= upTo);
+    if (direction === 'backward') runs.reverse();
+    const segments = new Map(this.segments.map((segment) => [segment.path, segment]));
+    const window = new Uint8Array(runs.reduce((size, { start, end }) => Math.max(size, end - start), 0));
+    for (const run of runs) {
+      const entries = readRun(segments.get(run.file)!, run, window);
+      if (direction === 'backward') entries.reverse();
+      for (const entry of entries) if (entry.index > after && entry.index <= upTo) yield entry;
+    }
+  }
+
+  #add(event: LogEvent): void {
+    // Terms and indexes start at 1. A zero comes from a record whose type is damaged.
+    if (event.kind === 'entry' && event.term > 0 && event.index > 0) this.#addEntry(event);
+    else if (event.kind === 'state' && event.state.term > 0) this.#addState(event.state);
+    else if (event.kind === 'snapshot') this.#addSnapshot(event.snapshot);
+    if (this.#pendingSnapshot && this.#pendingSnapshot.index <= this.commit) this.#acceptSnapshot();
+    if (this.#conflict && this.#hasVotedForItself(this.#conflict.term))
+      this.lastForcedIndex = Math.max(this.lastForcedIndex, this.#conflict.lastIndex);
+    this.cluster.add(event);
+  }
+
+  /**
+   * Returns whether the member voted for itself in `term`, and so may have been the leader. A raft leader never
+   * replaces its own entries, except when it is started with `--force-new-cluster`.
+   */
+  #hasVotedForItself(term: number): boolean {
+    const { state, metadata } = this.reader;
+    return state?.term === term && state.vote === metadata?.nodeId;
+  }
+
+  /** Accepts the commit index, unless lost records or a received snapshot may have replaced the entries so far. */
+  #addState({ term, commit }: HardState): void {
+    const isContinuous = !this.isEndDamaged && !this.#pendingSnapshot;
+    if (isContinuous || term === this.#runs.at(-1)?.term) this.#runsCommit = commit;
+  }
+
+  #addEntry({ index, term, type, data, at }: WalEntry): void {
+    if (this.#pendingSnapshot?.index === index - 1) this.#acceptSnapshot();
+    // If this entry does not directly follow the pending snapshot, the member restarted before it used that snapshot.
+    this.#pendingSnapshot = undefined;
+    if (type === ENTRY_TYPE.normal) this.hasNormalEntry = true;
+
+    const { lastIndex } = this;
+    if (index <= lastIndex) {
+      // This entry overwrites older ones. A new leader would start with an empty entry, so a membership change here
+      // comes from `--force-new-cluster`, which starts by removing the other members.
+      if (type === ENTRY_TYPE.confChange) this.lastForcedIndex = lastIndex;
+      this.#conflict = { term, lastIndex };
+      this.#truncate(index);
+    } else if (index > lastIndex + 1) this.#endStretch();
+
+    const end = at.offset + data.length + FRAME_OVERHEAD_MAX;
+    // A run must not include damaged bytes, because it is read again without checks.
+    const run = index > lastIndex && !this.isEndDamaged ? this.#runs.at(-1) : undefined;
+    this.isEndDamaged = false;
+    if (run?.term === term && run.file === at.file && end - run.start <= RUN_BYTES) {
+      run.lastIndex = index;
+      run.end = end;
+    } else
+      this.#runs.push({ file: at.file, start: at.offset, end, firstIndex: index, lastIndex: index, term });
+  }
+
+  #truncate(index: number): void {
+    while (this.#runs.length > 0 && this.#runs.at(-1)!.firstIndex >= index) this.#runs.pop();
+    const last = this.#runs.at(-1);
+    if (last) last.lastIndex = index - 1;
+  }
+
+  /**
+   * Processes a snapshot record, and remembers it if the snapshot was received from a leader. A snapshot that the
+   * member took itself has the index and term of one of its entries. A received snapshot is newer than those entries.
+   */
+  #addSnapshot(snapshot: WalSnapshot): void {
+    const { index, term } = snapshot;
+    if (index === 0) return;
+    if (!this.hasNormalEntry) this.isRestored = true;
+    const isReceived = index > this.lastIndex || (index > this.commit && term > (this.termAt(index) ?? term));
+    if (isReceived) this.#pendingSnapshot = snapshot;
+  }
+
+  /** Accepts the pending snapshot and drops all earlier entries, because some of them may never have been committed. */
+  #acceptSnapshot(): void {
+    this.#receivedIndex = this.#pendingSnapshot!.index;
+    this.#pendingSnapshot = undefined;
+    this.#endStretch();
+  }
+}
+
+function termIn(runs: readonly Run[], index: number): number | undefined {
+  const run = runs.findLast(({ firstIndex }) => firstIndex <= index);
+  return run && index <= run.lastIndex ? run.term : undefined;
+}
+
+/** Reads the entries of a run. `window` holds the whole run, so the data of all entries stays valid. */
+function readRun(segment: Segment, run: Run, window: Uint8Array): WalEntry[] {
+  const source = prefixOf(segment.open(), run.end);
+  try {
+    const reader = new SegmentReader(source, { offset: run.start, window, isCrcSkipped: true });
+    const entries: WalEntry[] = [];
+    while (run.firstIndex + entries.length <= run.lastIndex) {
+      const record = reader.next();
+      if (!record) throw changedWhileRead({ source });
+      if (record.type !== RECORD_TYPE.entry) continue;
+      const at = { file: run.file, offset: record.offset };
+      const {
+        index,
+        term,
+        type,
+        data = NO_DATA,
+      } = quickEntry(record.data) ?? entryMessage.decode(record.data, at);
+      if (index !== run.firstIndex + entries.length) throw changedWhileRead({ source });
+      entries.push({ index, term, type, data, at });
+    }
+    return entries;
+  } finally {
+    source.close();
+  }
+}

@@ -1,0 +1,91 @@
+/** Finds the database for a path: the path itself, or the database of a data directory or member directory. */
+import { statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { isFile, isThere, listNames } from '../bytes/directory.ts';
+import { ioError } from '../bytes/io-error.ts';
+import { pathArgument } from '../bytes/shell.ts';
+import { openFile, type Source } from '../bytes/source.ts';
+import { hasMagic } from '../format/bolt/meta.ts';
+import { isLevelDirectory } from '../format/level-current.ts';
+import { ToolError } from '../errors.ts';
+import { engineAt } from '../store/backend/engine-name.ts';
+
+const PLACES = [join('member', 'snap', 'db'), join('snap', 'db')];
+
+/** Returns the path of LevelDB's lock file. No such file exists if `path` is a bbolt file. */
+export const levelLockOf = (path: string): string => join(path, 'LOCK');
+
+/**
+ * Returns the LevelDB directory for a path, or undefined if the database is a file or cannot be examined. A directory
+ * at a member's `snap/db` always counts as a LevelDB, even if it is damaged.
+ */
+export function levelDatabaseOf(path: string): string | undefined {
+  try {
+    const inside = PLACES.map((place) => join(path, place)).find((at) => engineAt(at) === 'level');
+    return inside ?? (isLevelDirectory(path) ? path : undefined);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Returns the path of the database. Throws `io.not-found`, or `kind.unknown` if `path` is a directory that contains no
+ * database.
+ */
+export function databaseOf(path: string): string {
+  try {
+    if (!statSync(path).isDirectory()) return path;
+  } catch (error) {
+    throw ioError(error, { operation: 'stat', path });
+  }
+  const inside = PLACES.map((place) => join(path, place)).find(isThere);
+  if (inside !== undefined) return inside;
+  if (isLevelDirectory(path)) return path;
+  throw (
+    mistakenDirectory(path) ??
+    new ToolError('kind.unknown', `${path} is a directory without a database at ${PLACES[0]}`, {
+      where: { file: path },
+      hint: 'give the data directory that etcd runs with, the one that holds member/',
+    })
+  );
+}
+
+/**
+ * Returns an error if `path` is a kind of directory that is commonly mistaken for a data directory. Otherwise returns
+ * undefined.
+ */
+export function mistakenDirectory(path: string): ToolError | undefined {
+  const mistaken = (what: string, advice: string, instead: string): ToolError =>
+    new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
+      where: { file: path },
+      hint: `${advice}: etcdkit snapshot verify ${pathArgument(instead)}`,
+    });
+  if (isMemberPart(path)) {
+    const what = `the ${basename(resolve(path))} directory of a member`;
+    return mistaken(what, 'use the member directory', join(path, '..'));
+  }
+  const files = listNames(path).map((file) => join(path, file));
+  const backup = files.findLast(isBackup);
+  return backup === undefined ? undefined : mistaken('a directory of backups', 'name one file', backup);
+}
+
+/** Returns whether `path` is the `wal` or `snap` directory of a member. */
+export function isMemberPart(path: string): boolean {
+  return ['wal', 'snap'].includes(basename(resolve(path))) && isThere(join(path, '..', 'snap', 'db'));
+}
+
+/** Recognises a compressed backup by its name, and a plain one by its first page. */
+export function isBackup(path: string): boolean {
+  if (!isFile(path)) return false;
+  if (/\.db\.(?:gz|zip)$/.test(path)) return true;
+  let source: Source | undefined;
+  try {
+    source = openFile(path);
+    return hasMagic(source);
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  } finally {
+    source?.close();
+  }
+}

@@ -1,0 +1,56 @@
+/** The data from a member's files that determines how a server starts from them. */
+import type { ConfState } from '../format/proto/raftpb.ts';
+import type { DecodedV2Store } from '../format/snap/v2store.ts';
+import type { SegmentName } from '../format/wal/name.ts';
+import type { ClusterLog } from './cluster-log.ts';
+import type { Version } from '../store/schema/buckets.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { type SnapPoint, startOf } from './start.ts';
+
+/** A .snap file whose envelope decodes. */
+export interface Snap extends SnapPoint {
+  name: string;
+  /** Raft configuration at this snapshot. */
+  confState: Pick<ConfState, 'voters' | 'learners'>;
+  /** The v2 store; undefined if it does not decode. */
+  store: DecodedV2Store | undefined;
+}
+
+export interface MemberState {
+  schema: SchemaState;
+  log: ClusterLog;
+  segments: readonly SegmentName[];
+  /** Snapshot records in WAL order. */
+  records: readonly SnapPoint[];
+  /** Commit index of the last HardState. */
+  commit: number;
+  /** Index of the last WAL entry. */
+  lastIndex: number;
+  /** The .snap files in descending order of their names, which is the order in which servers try them. */
+  snaps: readonly Snap[];
+  /** All names in snap/. */
+  snapNames: readonly string[];
+}
+
+/**
+ * Returns the index of the snapshot that a server would start from, or a string with the reason why it cannot start.
+ * The versions stored in the data are not checked.
+ */
+export function startIndex(version: Version, { schema, ...member }: MemberState): number | string {
+  const start = startOf(version, {
+    ...member,
+    consistentIndex: schema.consistentIndex,
+  });
+  return start.obstacle ?? start.index;
+}
+
+/** Returns the .snap file for the snapshot record at `index`. Index 0 has no file. */
+export function snapAt(
+  index: number,
+  { snaps, records }: Pick<MemberState, 'snaps' | 'records'>,
+): Snap | undefined {
+  if (index === 0) return undefined;
+  return snaps.find(
+    (snap) => snap.index === index && records.some((one) => one.index === index && one.term === snap.term),
+  );
+}

@@ -1,0 +1,102 @@
+/** Determines the kind of input that a path names. */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isThere, listNames } from '../bytes/directory.ts';
+import { ioError } from '../bytes/io-error.ts';
+import { ToolError } from '../errors.ts';
+import { hasTrailer } from '../format/backup/trailer.ts';
+import { parseSegmentName } from '../format/wal/name.ts';
+import { mistakenDirectory } from './locate.ts';
+import type { InputKind } from '../check/report.ts';
+
+export interface Input {
+  kind: InputKind;
+  /** Path of the database file. */
+  database: string;
+  /** Directory that holds `snap` and usually `wal`; undefined for a single file. */
+  memberDir: string | undefined;
+  walDir: string | undefined;
+}
+
+/** A WAL directory, with the member directory and the database if they exist. */
+export interface LogInput {
+  kind: InputKind;
+  database: string | undefined;
+  memberDir: string | undefined;
+  walDir: string;
+}
+
+export interface RecogniseOptions {
+  /** WAL directory, if it is outside the member directory. */
+  walDir?: string | undefined;
+  /** Path of a bbolt copy of the member's LevelDB. If it is set, the copy is read instead of the LevelDB. */
+  databaseCopy?: string | undefined;
+}
+
+/** Returns the path of the database in a member directory. Unlike `Input.database`, it never refers to a copy. */
+export const memberDatabaseOf = (memberDir: string): string => join(memberDir, 'snap', 'db');
+
+/** Returns the WAL input for a data directory, a member directory or a directory of segments. */
+export function recogniseLog(path: string, options: RecogniseOptions = {}): LogInput {
+  const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+  if (isDirectory && listNames(path).some((name) => parseSegmentName(name)))
+    return { kind: 'log directory', database: undefined, memberDir: undefined, walDir: path };
+  const hint = 'pass the data directory (it contains member/) or the directory of the *.wal files';
+  const where = { file: path };
+  try {
+    const { kind, database, memberDir, walDir } = recognise(path, options);
+    if (walDir !== undefined)
+      return { kind, database: isThere(database) ? database : undefined, memberDir, walDir };
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code !== 'kind.unknown') throw error;
+    throw new ToolError('kind.unknown', `${path} is a directory without a WAL`, { where, hint });
+  }
+  throw new ToolError('io.not-a-directory', `${path} is a file, but a WAL is a directory`, { where, hint });
+}
+
+/**
+ * Determines the kind of input at `path`. Throws an `io.*` error if the path is unreadable, and `kind.unknown` for a
+ * directory that etcd did not create.
+ */
+export function recognise(path: string, options: RecogniseOptions = {}): Input {
+  let stat;
+  try {
+    stat = statSync(path);
+  } catch (error) {
+    throw ioError(error, { operation: 'stat', path });
+  }
+  if (stat.isFile()) {
+    return {
+      kind: hasTrailer(stat.size) ? 'backup' : 'database',
+      database: path,
+      memberDir: undefined,
+      walDir: undefined,
+    };
+  }
+  if (!stat.isDirectory()) {
+    throw new ToolError('io.not-a-file', `${path} is neither a file nor a directory`, {
+      where: { file: path },
+      ...(stat.isFIFO() ? { hint: 'a pipe can be read only once: write it to a file first' } : {}),
+    });
+  }
+  const places: Array<[InputKind, string]> = [
+    ['data directory', join(path, 'member')],
+    ['member directory', path],
+  ];
+  for (const [kind, memberDir] of places) {
+    const walDir = options.walDir ?? join(memberDir, 'wal');
+    if (!['snap', 'wal'].some((name) => isThere(join(memberDir, name)))) continue;
+    return { kind, database: options.databaseCopy ?? memberDatabaseOf(memberDir), memberDir, walDir };
+  }
+  throw (
+    mistakenDirectory(path) ??
+    new ToolError(
+      'kind.unknown',
+      `${path} is a directory, but neither a data directory nor a member directory`,
+      {
+        where: { file: path },
+        hint: 'pass the --data-dir of etcd, which contains member/',
+      },
+    )
+  );
+}

@@ -1,0 +1,148 @@
+/**
+ * Applies the WAL entries after the consistent index to a backend, as etcd does when it starts.
+ *
+ * Entries are applied if they are known to be committed. If the member is the only voter, all entries are applied.
+ * Source: etcd v3.6 server/etcdserver/bootstrap.go.
+ */
+import type { Pacer } from '../bytes/pacer.ts';
+import { CorruptError, RefusedError } from '../errors.ts';
+import { Applier, type ApplierOptions, type Outcome } from '../store/apply/applier.ts';
+import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
+import type { Backend } from '../store/backend/backend.ts';
+import type { EffectiveWal, WalEntry } from './effective-wal.ts';
+import type { IndexedRecords } from '../store/mvcc/index-records.ts';
+import { KeyValues } from '../store/mvcc/key-values.ts';
+import type { Version } from '../store/schema/buckets.ts';
+
+/** Requests that never change the state. */
+const QUESTIONS: readonly Outcome['what'][] = [
+  'range',
+  'authenticate',
+  'authStatus',
+  'authUserGet',
+  'authUserList',
+  'authRoleGet',
+  'authRoleList',
+];
+
+/** A request that was rejected and had no effect. Every member rejects it in the same way. */
+export interface RejectedEntry {
+  index: number;
+  what: Outcome['what'];
+  reason: string;
+}
+
+export interface Replay {
+  /** Index of the last entry that the database had applied before the replay. */
+  from: number;
+  /** Index of the last entry applied after the replay. */
+  to: number;
+  /** Number of applied entries by request type. */
+  counts: Map<Outcome['what'], number>;
+  rejected: RejectedEntry[];
+  /** Requests that this version applies at a replay, but that the running member may have rejected. */
+  ambiguous: RejectedEntry[];
+  /** Index of the last WAL entry. Entries after `to` are not known to be committed. */
+  lastIndex: number;
+  revisionBefore: number;
+  revision: number;
+}
+
+interface ReplayOptions extends ApplierOptions {
+  /** The etcd version whose outcome is reproduced. */
+  version: Version;
+  /** Index up to which entries are committed. Set it if the caller knows a higher commit index than the WAL records. */
+  commit?: number;
+  /** Highest index to apply. */
+  upTo?: number;
+  pacer: Pacer;
+}
+
+/**
+ * Applies the WAL entries to the backend. Throws `CorruptError` if the database or an entry is damaged. Throws
+ * `RefusedError` if entries are missing between the consistent index and the start of the WAL.
+ */
+export async function replayLog(
+  backend: Backend,
+  wal: EffectiveWal,
+  options: ReplayOptions,
+): Promise<Replay> {
+  const { commit, upTo = Infinity } = options;
+  function* select(applier: Applier): Generator<WalEntry> {
+    assertContinues(wal, applier.consistentIndex);
+    for (const entry of entriesToApply(wal, applier, commit)) {
+      if (entry.index > upTo) return;
+      yield entry;
+    }
+  }
+  return { ...(await replayEntries(backend, select, options)), lastIndex: wal.lastIndex };
+}
+
+interface EntriesOptions extends Omit<ReplayOptions, 'commit' | 'upTo'> {
+  /** Index of the backend's records, if the caller has built it. The replay modifies it. */
+  indexed?: IndexedRecords | undefined;
+  /** Leaves the records in the backend that a compaction would delete. */
+  keepsHistory?: boolean | undefined;
+  /** Rejects a transaction whose read fails, as a running member does, in every version. */
+  keepsTxnReads?: boolean | undefined;
+  /** Receives the error of an entry that does not decode, which then ends the replay. By default it is thrown. */
+  onMalformed?: (error: CorruptError, index: number) => void;
+}
+
+/** Applies the entries that `select` yields. Each entry is applied before the next one is requested. */
+export async function replayEntries(
+  backend: Backend,
+  select: (applier: Applier) => Iterable<WalEntry>,
+  options: EntriesOptions,
+): Promise<Omit<Replay, 'lastIndex'>> {
+  const { version, indexed, keepsHistory, keepsTxnReads, onMalformed, pacer } = options;
+  const rules = { ...REPLAY_RULES[version], ...(keepsTxnReads && { dropsTxnReads: false }) };
+  const keys = indexed ? new KeyValues(backend, indexed) : await KeyValues.open(backend, pacer);
+  if (!keepsHistory) while (keys.pending?.step()) await pacer.yieldIfDue();
+  const applier = new Applier(backend, keys, options);
+  const from = applier.consistentIndex;
+  const revisionBefore = keys.revision;
+  const counts: Replay['counts'] = new Map();
+  const rejected: RejectedEntry[] = [];
+  const ambiguous: RejectedEntry[] = [];
+  for (const entry of select(applier)) {
+    const { index, at } = entry;
+    try {
+      const { what, rejection, bypassed, compaction } = applier.apply(entry, at, rules);
+      if (!keepsHistory) compaction?.finish();
+      counts.set(what, (counts.get(what) ?? 0) + 1);
+      if (rejection && !QUESTIONS.includes(what)) rejected.push({ index, what, reason: rejection.message });
+      if (bypassed && !QUESTIONS.includes(what)) ambiguous.push({ index, what, reason: bypassed.message });
+    } catch (error) {
+      if (!onMalformed || !(error instanceof CorruptError) || error.where?.file !== at.file) throw error;
+      onMalformed(error, index);
+      break;
+    }
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  const to = applier.consistentIndex;
+  return { from, to, counts, rejected, ambiguous, revisionBefore, revision: keys.revision };
+}
+
+/**
+ * Yields the entries that etcd would apply. The caller must apply each membership change before it reads the next
+ * entry, because the number of voters determines whether uncommitted entries are included.
+ */
+export function* entriesToApply(wal: EffectiveWal, applier: Applier, commit = 0): Generator<WalEntry> {
+  const after = applier.consistentIndex;
+  const committed = Math.max(wal.commit, commit, after);
+  yield* wal.entries({ after, upTo: committed });
+  const voters = applier.cluster.members().filter(({ isLearner }) => !isLearner);
+  if (voters.length === 1 && voters[0]!.id === wal.reader.metadata?.nodeId)
+    yield* wal.entries({ after: committed, upTo: wal.lastIndex });
+}
+
+/** Throws `log.start` if entries are missing between the consistent index and the WAL. */
+export function assertContinues({ firstIndex, segments }: EffectiveWal, consistentIndex: number): void {
+  if (firstIndex <= consistentIndex + 1) return;
+  throw new RefusedError(
+    'log.start',
+    `the database ends at entry ${consistentIndex}, but the WAL begins at entry ${firstIndex}`,
+    { where: { file: segments[0]?.path ?? '' }, hint: 'use the WAL that belongs to this database' },
+  );
+}

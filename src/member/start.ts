@@ -1,0 +1,79 @@
+/**
+ * Determines the snapshot from which a given etcd version would start, or why it cannot.
+ *
+ * Up to 3.6 a server starts from the newest .snap file that has a committed snapshot record in the WAL. 3.7 starts from
+ * the last such record itself. `upgrade.ts` checks the versions stored in the data. Source: etcd v3.6 and v3.7
+ * server/etcdserver/bootstrap.go; confirmed with real servers.
+ */
+import type { SegmentName } from '../format/wal/name.ts';
+import { compareVersions, type Version } from '../store/schema/buckets.ts';
+
+/** Position of a raft snapshot in the WAL. */
+export interface SnapPoint {
+  term: number;
+  index: number;
+}
+
+export interface Directory {
+  segments: readonly SegmentName[];
+  /** Snapshot records in WAL order. Includes {0, 0} if segment 0 exists. */
+  records: readonly SnapPoint[];
+  /** Commit index of the last HardState. */
+  commit: number;
+  /** .snap files that decode, newest name first. */
+  snaps: readonly SnapPoint[];
+  /** Index of the last WAL entry. */
+  lastIndex: number;
+  /** Consistent index of the database; undefined if it has applied no entry. */
+  consistentIndex: number | undefined;
+  /** Names of the files in snap/. They are used to look for a database received from a leader (`<index>.snap.db`). */
+  snapNames: readonly string[];
+}
+
+/** `index` is the snapshot to start from; 0 means the beginning of the WAL. */
+export type Start = { index: number; obstacle?: undefined } | { index?: undefined; obstacle: string };
+
+export function startOf(version: Version, directory: Directory): Start {
+  const point = chooseSnap(version, directory);
+  const obstacle = obstacleAt(point.index, directory);
+  return obstacle === undefined ? { index: point.index } : { obstacle };
+}
+
+const BEGINNING: SnapPoint = { term: 0, index: 0 };
+
+function chooseSnap(version: Version, { records, commit, snaps }: Directory): SnapPoint {
+  const valid = records.filter(({ index }) => index <= commit || index === 0);
+  if (compareVersions(version, '3.7') >= 0) return valid.at(-1) ?? BEGINNING;
+  return (
+    snaps.find((snap) => valid.some(({ index, term }) => index === snap.index && term === snap.term)) ??
+    BEGINNING
+  );
+}
+
+function obstacleAt(index: number, directory: Directory): string | undefined {
+  const { segments, consistentIndex = 0, snapNames, lastIndex } = directory;
+  if (!segments.some((segment) => segment.index <= index)) {
+    return `it would read the WAL from index ${index}, but the oldest segment begins at ${segments[0]?.index ?? 'none'}`;
+  }
+  if (!directory.records.some((record) => record.index === index)) {
+    return `the WAL holds no record of the snapshot at ${index}`;
+  }
+  if (index > consistentIndex) {
+    const received = receivedName(index);
+    if (!snapNames.includes(received)) {
+      return `its snapshot is at ${index}, but the database only reaches ${consistentIndex}, and ${received} is missing`;
+    }
+  }
+  if (directory.commit > Math.max(lastIndex, index)) {
+    return `the WAL is committed up to entry ${directory.commit}, but ends at ${lastIndex}`;
+  }
+  return undefined;
+}
+
+/** Returns the file name of the database that a leader sent with the raft snapshot at `index`. */
+export function receivedName(index: number): string {
+  return `${index.toString(16).padStart(16, '0')}.snap.db`;
+}
+
+/** Default of `--quota-backend-bytes` (etcd v3.6 server/storage/quota.go). */
+export const DEFAULT_QUOTA = 2 * 1024 ** 3;

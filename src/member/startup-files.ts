@@ -1,0 +1,177 @@
+/**
+ * Inspects an existing data directory without modifying it: the database's metadata, the raft snapshots and the part
+ * of the WAL that a server reads.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { listNames } from '../bytes/directory.ts';
+import type { Pacer } from '../bytes/pacer.ts';
+import { openFile } from '../bytes/source.ts';
+import { CorruptError, RefusedError } from '../errors.ts';
+import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
+import { chooseSegments } from '../format/wal/name.ts';
+import { listSegments, type Segment } from '../format/wal/reader.ts';
+import { openStoredRows } from '../store/backend/stored-rows.ts';
+import { EffectiveWal } from './effective-wal.ts';
+import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import { receivedName } from './start.ts';
+import type { Cut } from '../server/start/log-repair.ts';
+import type { MemberPaths } from '../server/start/member-options.ts';
+
+/** A readable raft snapshot. */
+export interface FoundSnap {
+  term: number;
+  index: number;
+  /** Ids of all voters and learners. */
+  memberIds: bigint[];
+}
+
+export interface BrokenSnap {
+  name: string;
+  error: CorruptError;
+}
+
+export interface MemberFiles {
+  paths: MemberPaths;
+  /** Metadata of the database. Undefined if there is no database, in which case the WAL holds the whole state. */
+  schema: SchemaState | undefined;
+  /** The WAL, read from the snapshot's index or from the database's consistent index, whichever is lower. */
+  wal: EffectiveWal;
+  /** Consistent index of the database. */
+  applied: number;
+  /** Index of the last entry known to be committed, because the WAL marks it so or the database has applied it. */
+  committed: number;
+  /** Where to truncate the WAL if its last write was torn. */
+  cut: Cut | undefined;
+  /** The last segment. */
+  last: Segment;
+  /** The newest snapshot that etcd 3.6 or earlier would start from. */
+  snap: FoundSnap | undefined;
+  /** File names in snap/. */
+  snapNames: readonly string[];
+  /** Unreadable raft snapshots and their errors. */
+  brokenSnaps: readonly BrokenSnap[];
+}
+
+/** Reads the files. Throws `CorruptError` for damage, and `RefusedError` for a gap between database and WAL. */
+export async function readMemberFiles(paths: MemberPaths, pacer: Pacer): Promise<MemberFiles> {
+  const schema = existsSync(paths.database) ? readSchema(paths.database) : undefined;
+  const applied = schema?.consistentIndex ?? 0;
+  const { segments } = listSegments(paths.walDir);
+  const snapNames = listNames(paths.snapDir);
+  const { snaps, brokenSnaps } = readSnaps(paths.snapDir, snapNames);
+  const known = { applied, snaps, snapNames, walDir: paths.walDir };
+  const { wal, snap } = await readTail(segments, known, pacer);
+  const { file, offset, verdict, message = '' } = wal.reader.end!;
+  const cut = verdict === 'torn' ? { path: file, offset, reason: message } : undefined;
+  const committed = Math.min(wal.lastIndex, Math.max(wal.commit, applied));
+  return {
+    paths,
+    schema,
+    wal,
+    applied,
+    committed,
+    cut,
+    last: segments.at(-1)!,
+    snap,
+    snapNames,
+    brokenSnaps,
+  };
+}
+
+/** Reads and validates the database's metadata. */
+function readSchema(path: string): SchemaState {
+  const stored = openStoredRows(path);
+  try {
+    const schema = decodeSchema(stored.schemaRows(), { file: path });
+    // Reject a database that has lost its `key` bucket. The backend would create an empty one and hide the data loss.
+    if (schema.consistentIndex !== undefined && !stored.hasBucket('key')) {
+      throw new CorruptError('schema.bucket', `${path} has applied entries, but holds no bucket "key"`, {
+        where: { file: path },
+      });
+    }
+    const keys = stored.view.scan('key')[Symbol.iterator]();
+    if (schema.consistentIndex === undefined && keys.next().done !== true) {
+      throw new CorruptError(
+        'schema.meta',
+        `${path} holds keys but no consistent index, so the whole WAL would be applied again`,
+        { where: { file: path, field: 'bucket meta' } },
+      );
+    }
+    return schema;
+  } finally {
+    stored.close();
+  }
+}
+
+/** Reads the raft snapshots, newest first, and separates out the unreadable ones. */
+function readSnaps(
+  snapDir: string,
+  names: readonly string[],
+): { snaps: FoundSnap[]; brokenSnaps: BrokenSnap[] } {
+  const snaps: FoundSnap[] = [];
+  const brokenSnaps: BrokenSnap[] = [];
+  for (const name of names.filter((one) => parseSnapName(one)).reverse()) {
+    try {
+      const source = openFile(join(snapDir, name));
+      try {
+        const { index, term, confState } = readSnapFile(source).metadata;
+        snaps.push({ index, term, memberIds: [...confState.voters, ...confState.learners] });
+      } finally {
+        source.close();
+      }
+    } catch (error) {
+      if (!(error instanceof CorruptError)) throw error;
+      brokenSnaps.push({ name, error });
+    }
+  }
+  return { snaps, brokenSnaps };
+}
+
+interface Known {
+  applied: number;
+  snaps: readonly FoundSnap[];
+  snapNames: readonly string[];
+  walDir: string;
+}
+
+interface ReadTail {
+  wal: EffectiveWal;
+  snap: FoundSnap | undefined;
+}
+
+/** Reads the WAL, starting from the newest raft snapshot that is recorded in the WAL. */
+async function readTail(
+  segments: readonly Segment[],
+  { applied, snaps, snapNames, walDir }: Known,
+  pacer: Pacer,
+): Promise<ReadTail> {
+  for (const snap of snaps) {
+    // If the leader sent a database with this snapshot, that database will replace an older local one. The state then
+    // reaches at least the snapshot's index.
+    const reached = snapNames.includes(receivedName(snap.index)) ? Math.max(applied, snap.index) : applied;
+    const from = Math.min(reached, snap.index);
+    if (segments[0]!.index > from) continue;
+    const wal = await EffectiveWal.scan(chooseSegments(segments, from, walDir), { pacer });
+    const isNamed = wal.reader
+      .validSnapshots()
+      .some(({ index, term }) => index === snap.index && term === snap.term);
+    if (isNamed) return { wal, snap };
+  }
+  const begin = segments[0]!.index;
+  if (begin > applied) throw databaseBehind(applied, begin, walDir);
+  const from = begin > 0 ? applied : 0;
+  return {
+    wal: await EffectiveWal.scan(chooseSegments(segments, from, walDir), { pacer }),
+    snap: undefined,
+  };
+}
+
+function databaseBehind(applied: number, begin: number, walDir: string): RefusedError {
+  return new RefusedError(
+    'log.start',
+    `the database ends at entry ${applied}, but the oldest WAL ` +
+      `segment starts at ${begin}: the entries in between are missing`,
+    { where: { file: walDir }, hint: 'use another member, or the WAL that belongs to this database' },
+  );
+}

@@ -1,0 +1,81 @@
+/** Scans a WAL with all checks of its records, and selects the segments that can be applied. */
+import { basename } from 'node:path';
+import { isThere } from '../bytes/directory.ts';
+import type { Pacer } from '../bytes/pacer.ts';
+import { CorruptError, type Finding, type FindingSink } from '../errors.ts';
+import { SEGMENT_SIZE } from '../format/wal/layout.ts';
+import { listSegments, type LogEvent, type Segment } from '../format/wal/reader.ts';
+import { EffectiveWal } from './effective-wal.ts';
+import { checkBeginning, checkFirstEntry, disguiseOf } from './wal-records.ts';
+
+/** Reads every record once and reports damage to `sink`. `segments` must not be empty. */
+export async function scanWal(
+  segments: readonly Segment[],
+  sink: FindingSink,
+  pacer: Pacer,
+  { readsPastTear = false } = {},
+): Promise<EffectiveWal> {
+  for (const segment of segments) checkBeginning(segment, sink);
+  const onEvent = (event: LogEvent): void => {
+    const message = disguiseOf(event);
+    if (message) sink({ code: 'wal.record.malformed', severity: 'lossy', where: event.at, message });
+  };
+  const wal = await EffectiveWal.scan(segments, { pacer, findings: sink, onEvent, readsPastTear });
+  checkFirstEntry(wal.reader, segments[0]!, sink);
+  return wal;
+}
+
+export interface UsableWal {
+  wal: EffectiveWal;
+  /** Damage in older segments that were left out. It can be ignored unless the base needs entries from them. */
+  olderDamage?: CorruptError;
+  /** The reason why entries may be missing at the end. */
+  loss?: string | undefined;
+}
+
+/** Returns the undamaged segments that hold the end of the WAL. Throws `CorruptError` if there are none. */
+export async function readUsableWal(walDir: string, pacer: Pacer): Promise<UsableWal> {
+  const segments = isThere(walDir) ? listSegments(walDir).segments : [];
+  if (segments.length > 0) return selectSegments(segments, pacer);
+  throw new CorruptError('wal.sequence', `there are no segments in ${walDir}`, {
+    where: { file: walDir },
+    hint: 'if the WAL is elsewhere, name it with --wal-dir (snapshot restore: --source-wal-dir)',
+  });
+}
+
+async function selectSegments(segments: readonly Segment[], pacer: Pacer): Promise<UsableWal> {
+  const firstDamage = new Map<string | undefined, Finding>();
+  let loss: string | undefined;
+  const sink: FindingSink = (finding) => {
+    const { code, severity, where, message } = finding;
+    if (code === 'wal.torn' && severity === 'lossy') loss = message;
+    else if (severity !== 'note' && !firstDamage.has(where.file)) firstDamage.set(where.file, finding);
+  };
+  const wal = await scanWal(segments, sink, pacer);
+  const [damage] = firstDamage.values();
+  if (!damage) return { wal, loss: loss ?? missingCommitted(wal) };
+
+  const lastDamaged = segments.findLastIndex(({ path }) => firstDamage.has(path));
+  // etcd trims a segment before it starts the next one. A segment that is still untrimmed was therefore copied while it
+  // was the last one, and the segments after it may not continue it.
+  const lastOwn = wal.reader.summaries.findIndex(
+    ({ end, sizeBytes }) => end.verdict === 'preallocated' && sizeBytes <= SEGMENT_SIZE,
+  );
+  const foreign = lastOwn < 0 ? undefined : segments[lastOwn + 1];
+  if (foreign && firstDamage.get(foreign.path)?.where.offset === 0) {
+    const own = await selectSegments(segments.slice(0, lastOwn + 1), pacer);
+    const ignored = `the segments from ${basename(foreign.path)} on are ignored`;
+    return { ...own, loss: `${ignored}: they do not continue entry ${own.wal.lastIndex}` };
+  }
+  const olderDamage = new CorruptError(damage.code, damage.message, { where: damage.where });
+  if (segments.length === 1) throw olderDamage;
+  // The last damaged segment may have been reported only because the segment before it is damaged. Try again without
+  // the earlier segments.
+  return { olderDamage, ...(await selectSegments(segments.slice(Math.max(1, lastDamaged)), pacer)) };
+}
+
+/** Returns a message if the WAL ends before its own commit index. */
+export function missingCommitted({ commit, lastIndex }: EffectiveWal): string | undefined {
+  if (commit <= lastIndex) return undefined;
+  return `the WAL is committed up to entry ${commit}, but ends at entry ${lastIndex}: entries are lost`;
+}

@@ -1,0 +1,226 @@
+/**
+ * The first pass of `bundle create`: verifies the input, selects its files and builds the manifest. The second pass
+ * checks the files against that manifest while it writes them.
+ */
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { Pacer } from '../../bytes/pacer.ts';
+import { pathArgument } from '../../bytes/shell.ts';
+import { type PendingDigest, startSha256 } from '../../bytes/sha256.ts';
+import { openFile } from '../../bytes/source.ts';
+import { CorruptError, ToolError } from '../../errors.ts';
+import { listSegments } from '../../format/wal/reader.ts';
+import { type Input, recognise } from '../../member/paths.ts';
+import type { VerifyReport } from '../../check/report.ts';
+import { verify } from '../../check/verify.ts';
+import type { OpenedInput } from '../../input/input.ts';
+import { schemaVersionOf } from '../../store/schema/state.ts';
+import type { Context } from '../context.ts';
+import { hashKV } from '../inspect/hashkv.ts';
+import { type GivenNames, withGivenNames } from './given-names.ts';
+import {
+  type BundleCut,
+  type BundleDamage,
+  type BundleHash,
+  type BundleKind,
+  type BundlePart,
+  DAMAGE_MAX,
+  type Manifest,
+} from './manifest.ts';
+import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
+import { readSmallState } from '../../member/schema-reader.ts';
+
+export interface SurveyOptions {
+  path: string;
+  walDir?: string | undefined;
+  /** Name of the input in messages. It differs from `path` if `path` is a temporary copy. */
+  name: string;
+  /** For a copy of a running member, the end of each WAL segment that was not copied, by segment name. */
+  cuts?: ReadonlyMap<string, BundleCut> | undefined;
+  /** Whether to accept a damaged input and record the damage in the manifest. */
+  acceptsDamage: boolean;
+  /** The open input that `path` belongs to. It carries findings that checking the unpacked files may not reveal. */
+  opened: OpenedInput | undefined;
+  madeWith: string;
+  madeAt: Date | undefined;
+}
+
+/** A part, and the file it is read from. */
+export interface SurveyedPart extends BundlePart {
+  path: string;
+}
+
+export interface Survey {
+  manifest: Manifest;
+  parts: SurveyedPart[];
+  input: Input;
+}
+
+/** Verifies the input and builds the manifest. Throws `CorruptError` on damage, unless `acceptsDamage` is set. */
+export async function survey(options: SurveyOptions, context: Context): Promise<Survey> {
+  const { path, walDir, cuts, opened } = options;
+  const input = opened?.files ?? recognise(path, { walDir });
+  const pacer = new Pacer({ signal: context.signal });
+  const state = existsSync(input.database) ? readSmallState(input.database) : undefined;
+  const { files, log } = await chooseFiles(input, state?.consistentIndex, pacer);
+  // Large files are hashed on another thread while the check runs.
+  const hashing = new Hashing(files, cuts);
+  try {
+    const report = await check(options, context);
+    const damage = damageOf(opened?.shown(report) ?? report, opened?.shown(options) ?? options);
+    const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
+    const hashKv = isIncomplete ? undefined : await hashOf(input.database, damage, context);
+    const parts = await hashing.parts;
+    const isKnown = report.layers.some(({ layer, status }) => layer === 'schema' && status === 'checked');
+    // Omit the schema unless it was fully read. Otherwise unreadable fields would be recorded as absent.
+    const schema = isKnown ? state : undefined;
+    const { revision } = report.facts;
+    const { metadata } = log?.reader ?? {};
+    const manifest = {
+      kind: kindOf(input, cuts !== undefined),
+      storageVersion: schema && schemaVersionOf(schema),
+      clusterVersion: schema?.clusterVersion,
+      clusterId: metadata?.clusterId,
+      memberId: metadata?.nodeId,
+      memberName: schema?.members.find(({ id }) => id === metadata?.nodeId)?.name || undefined,
+      revision: typeof revision === 'number' ? revision : undefined,
+      compactRevision: hashKv?.compactRevision,
+      consistentIndex: schema?.consistentIndex,
+      hashKv,
+      log: log?.range,
+      takenAt: new Date(hashing.newestMs).toISOString(),
+      madeWith: options.madeWith,
+      madeAt: options.madeAt?.toISOString(),
+      damage,
+      parts: parts.map(({ name, sizeBytes, sha256, cut }) => ({ name, sizeBytes, sha256, cut })),
+    };
+    return { manifest, parts, input };
+  } finally {
+    hashing.stop();
+  }
+}
+
+function kindOf({ kind }: Input, isRunning: boolean): BundleKind {
+  if (kind === 'backup' || kind === 'database') return kind;
+  return isRunning ? 'running member' : 'member';
+}
+
+type ChosenFile = Pick<SurveyedPart, 'name' | 'path'>;
+
+/** Returns the files in bundle order: database, snapshots, WAL. */
+async function chooseFiles(
+  { kind, database, memberDir, walDir }: Input,
+  consistentIndex: number | undefined,
+  pacer: Pacer,
+): Promise<{ files: ChosenFile[]; log: LogFacts | undefined }> {
+  const first = { name: kind === 'backup' ? 'snapshot.db' : 'member/snap/db', path: database };
+  if (memberDir === undefined || walDir === undefined) return { files: [first], log: undefined };
+  const snapDir = join(memberDir, 'snap');
+  const { segments } = existsSync(walDir) ? listSegments(walDir) : { segments: [] };
+  const all = await readLogFacts(segments, pacer);
+  const chosen = chooseMemberFiles({ snapDir, segments, log: all, consistentIndex });
+  const log = chosen.segments.length < segments.length ? await readLogFacts(chosen.segments, pacer) : all;
+  const files = [
+    first,
+    ...chosen.snaps.map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),
+    ...chosen.segments.map(({ path }) => ({ name: `member/wal/${basename(path)}`, path })),
+  ];
+  return { files, log };
+}
+
+/** Hashes files one after another. Calling `stop` cancels the hashing without reporting an error. */
+class Hashing {
+  readonly parts: Promise<SurveyedPart[]>;
+  /** Latest mtime of the files. */
+  newestMs = 0;
+  #pending: PendingDigest | undefined;
+  #isStopped = false;
+
+  constructor(files: readonly ChosenFile[], cuts: SurveyOptions['cuts']) {
+    this.parts = this.#run(files, cuts);
+    // Avoids an unhandled rejection if the check fails before this promise is awaited.
+    this.parts.catch(() => {});
+  }
+
+  async #run(files: readonly ChosenFile[], cuts: SurveyOptions['cuts']): Promise<SurveyedPart[]> {
+    const parts: SurveyedPart[] = [];
+    for (const { name, path } of files) {
+      const source = openFile(path);
+      source.close();
+      const { size: sizeBytes, modifiedNs } = source;
+      this.newestMs = Math.max(this.newestMs, Number(modifiedNs / 1_000_000n));
+      this.#pending = startSha256({ path, length: sizeBytes });
+      const sha256 = Buffer.from(await this.#pending.result).toString('hex');
+      if (this.#isStopped) break;
+      parts.push({ name, path, sizeBytes, sha256, cut: cuts?.get(basename(name)) });
+    }
+    return parts;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#pending?.cancel();
+  }
+}
+
+async function check(
+  { path, walDir, name, opened }: SurveyOptions,
+  { signal, progress }: Context,
+): Promise<VerifyReport> {
+  const report = await verify(path, {
+    walDir,
+    databaseCopy: opened?.databaseCopy,
+    damage: opened?.damage,
+    signal,
+    progress: progress?.(`checking ${name}`),
+  });
+  if (report.verdict !== 'CHANGED WHILE READ') return report;
+  throw new ToolError('backup.changing', `${name} changed while it was read`, {
+    where: { file: name },
+    hint: `if a server runs on it: etcdkit bundle create ${pathArgument(name)} --endpoints URL -o NAME.tar.gz`,
+  });
+}
+
+function damageOf(
+  { findings }: VerifyReport,
+  { path, walDir, cuts, name, acceptsDamage }: SurveyOptions,
+): BundleDamage[] {
+  const damage = findings.filter(({ severity }) => severity !== 'note');
+  const [first] = damage;
+  if (first && !acceptsDamage) {
+    // `snapshot verify` cannot be suggested for loose files or an endpoint.
+    const canVerify = (path === name || cuts !== undefined) && existsSync(name);
+    const all = canVerify ? `etcdkit snapshot verify ${pathArgument(name)} tells all; ` : '';
+    throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
+      where: first.where,
+      hint: `${all}with --accept-damage it is bundled as it is`,
+    });
+  }
+  // Uses the names within the bundle, so that the output does not depend on the input's location.
+  const names: GivenNames = [
+    ...(walDir === undefined ? [] : [[walDir, 'member/wal'] as const]),
+    [`${path}/`, ''],
+    [path, basename(path)],
+  ];
+  return damage
+    .slice(0, DAMAGE_MAX)
+    .map(({ code, message }) => ({ code, message: oneLine(withGivenNames(message, names)) }));
+}
+
+const LINE_MAX = 1000;
+const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ').slice(0, LINE_MAX);
+
+/** Returns the KV hash, or undefined if it cannot be computed because of damage that was already reported. */
+async function hashOf(
+  database: string,
+  damage: readonly BundleDamage[],
+  context: Context,
+): Promise<BundleHash | undefined> {
+  try {
+    const { hash, hashRevision, compactRevision } = await hashKV(database, { revision: 0 }, context);
+    return { hash, revision: hashRevision, compactRevision };
+  } catch (error) {
+    if (damage.length > 0 && error instanceof CorruptError) return undefined;
+    throw error;
+  }
+}

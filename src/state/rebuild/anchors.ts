@@ -1,0 +1,70 @@
+/**
+ * Finds WAL entries whose revision is certain. The WAL does not store revisions, but if exactly one entry puts a key
+ * with a given value, and exactly one record holds them, that entry wrote that record.
+ */
+import { crc32c } from '../../bytes/crc32c.ts';
+import type { Pacer } from '../../bytes/pacer.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
+import { flatten, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
+
+/** The revision of the store after the entry at `index`. */
+export interface Pin {
+  index: number;
+  revision: number;
+}
+
+const AMBIGUOUS = -1;
+/** Factor that combines a 32-bit hash and a 20-bit hash into one exact number. */
+const HASH_SCALE = 2 ** 20;
+
+/** Returns the pins in ascending order of index and revision. */
+export async function findPins(rows: BackendView, entries: Iterable<WalEntry>, pacer: Pacer): Promise<Pin[]> {
+  const writers = new Map<number, number>();
+  for (const entry of entries) {
+    const op = writeOf(v3RequestOf(entry));
+    for (const { requestPut: put } of op ? flatten(op) : []) {
+      if (!put || put.ignoreValue) continue;
+      const hash = hashOfPut(put.key, put.value);
+      writers.set(hash, (writers.get(hash) ?? entry.index) === entry.index ? entry.index : AMBIGUOUS);
+    }
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  if (writers.size === 0) return [];
+
+  const revisions = new Map<number, number>();
+  await eachRecord(
+    rows,
+    { pacer },
+    ({ main, isTombstone, keyStart, keyEnd, valueStart, valueEnd }, { value }) => {
+      if (isTombstone) return;
+      const index = writers.get(
+        hashOfPut(value.subarray(keyStart, keyEnd), value.subarray(valueStart, valueEnd)),
+      );
+      if (index === undefined || index === AMBIGUOUS) return;
+      revisions.set(index, (revisions.get(index) ?? main) === main ? main : AMBIGUOUS);
+    },
+  );
+  const pins = Array.from(revisions, ([index, revision]) => ({ index, revision }));
+  return consistentPins(pins.filter(({ revision }) => revision !== AMBIGUOUS));
+}
+
+function hashOfPut(key: Uint8Array, value: Uint8Array): number {
+  return crc32c(value) * HASH_SCALE + (crc32c(key) % HASH_SCALE);
+}
+
+/** Returns whether `next` can follow `pin`. Each revision needs an entry of its own. */
+export function canFollow(pin: Pin, next: Pin): boolean {
+  return next.revision >= pin.revision && next.index - pin.index >= next.revision - pin.revision;
+}
+
+/** Drops false pins. They arise if the entry that wrote a record is missing, and another entry repeats the put. */
+function consistentPins(pins: readonly Pin[]): Pin[] {
+  const kept: Pin[] = [];
+  for (const [at, pin] of pins.entries()) {
+    const [last, next] = [kept.at(-1), pins[at + 1]];
+    if ((!last || canFollow(last, pin)) && (!next || canFollow(pin, next))) kept.push(pin);
+  }
+  return kept;
+}

@@ -1,0 +1,236 @@
+/**
+ * Rebuilds records from WAL entries that a database has already applied, without an earlier state of the database.
+ *
+ * The entries between two pins form a window. A trial applies them to the records up to the first pin. The window is
+ * confirmed if the trial ends at the revision of the second pin, and agrees with the records that exist in between. If
+ * the state lacks keys, the trial makes assumptions. The revision proves them only if two errors cannot cancel out.
+ */
+import { compareBytes, latin1 } from '../../bytes/order.ts';
+import type { Pacer } from '../../bytes/pacer.ts';
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import type { BackendView, Pair } from '../../store/backend/backend.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import { KeyIndex } from '../../store/mvcc/key-index.ts';
+import { encodeRevision, RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
+import type { Pin } from './anchors.ts';
+import { type Certainty, Trial, type TrialBase, type TrialRecord } from './speculative-replay.ts';
+
+export interface RetraceJob {
+  /** The surviving records, and the leases at the end. */
+  rows: BackendView;
+  /** Returns the committed entries in order. There may be gaps. */
+  entries: () => Iterable<WalEntry>;
+  pins: readonly Pin[];
+  /** Index of the last entry that the database applied, if its revision is unknown. */
+  openEnd?: number | undefined;
+  compactRevision: number;
+  /** Whether records at or below the compaction are lost. */
+  hasCompactedHoles: boolean;
+  /** Returns whether the records of a revision may be obsolete, because they come from an old page or file. */
+  isDoubtful?: (revision: number) => boolean;
+  pacer: Pacer;
+}
+
+/** A record that a confirmed window wrote. */
+export interface RetracedRecord extends Pair {
+  /** Whether the database has the same key, value and lease at this revision. */
+  isStored: boolean;
+}
+
+export interface ConfirmedWindow {
+  /** The revision after each entry, beginning with the pin before the window. */
+  steps: Pin[];
+  records: RetracedRecord[];
+  /** Whether all earlier records are known. Otherwise the versions and create revisions may be wrong. */
+  isExact: boolean;
+}
+
+/** Number of records in a window that may name another key than the WAL does. More suggest a wrong trial. */
+const WRONG_KEYS_MAX = 1;
+/** Number of entries after which a new trial starts, which frees the records of the old one. */
+const TRIAL_ENTRIES_MAX = 2000;
+
+/** Yields the confirmed windows in order. */
+export async function* retrace(job: RetraceJob): AsyncGenerator<ConfirmedWindow> {
+  const { pins, openEnd = 0, pacer } = job;
+  const history = new History(job, await firstLeases(job));
+  let next = pins[0]?.index === 0 ? 1 : 0;
+  let steps = pins.slice(0, next);
+  let trial: Trial | undefined;
+  let trialEnd = 0;
+  const certainties = new Set<Certainty>();
+  for (const entry of job.entries()) {
+    const { index } = entry;
+    while (next < pins.length && pins[next]!.index < index) next++;
+    const pin = pins[next];
+    if (!pin && index > openEnd) return;
+    if (steps.at(-1)?.index !== index - 1) [steps, trial] = [[], undefined];
+    const request = v3RequestOf(entry);
+    if (steps.length > 0) {
+      if (!trial) trialEnd = index + TRIAL_ENTRIES_MAX;
+      trial ??= new Trial(history, steps[0]!.revision);
+      if (request) certainties.add(trial.apply(request));
+      steps.push({ index, revision: trial.revision });
+    }
+    if (request?.leaseGrant) history.leases.add(request.leaseGrant.id);
+    if (request?.leaseRevoke) history.leases.delete(request.leaseRevoke.id);
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    if (index !== (pin?.index ?? openEnd)) continue;
+
+    const isExact = history.isExactFrom(steps[0]?.revision ?? 0);
+    // No pin confirms an open end, so it counts only if the trial started from the complete state.
+    const isReached = pin
+      ? trial?.revision === pin.revision && (isExact || isProvable(certainties))
+      : isExact;
+    const isAssumed = !isExact && [...certainties].some((certainty) => certainty !== 'certain');
+    const settled = trial && isReached ? history.settle(trial, isAssumed) : undefined;
+    if (settled) yield { steps, records: settled.records, isExact };
+    else if (pin) await history.skipTo(pin.revision);
+    if (!settled?.isTrialValid || index >= trialEnd) trial = undefined;
+    steps = pin ? [pin] : [];
+    certainties.clear();
+  }
+}
+
+function isProvable(certainties: ReadonlySet<Certainty>): boolean {
+  return (
+    !certainties.has('unknown') && !(certainties.has('assumed-write') && certainties.has('assumed-nothing'))
+  );
+}
+
+/** Returns the leases before the first entry, by undoing the first grant or revocation of each. */
+async function firstLeases({ rows, entries, pacer }: RetraceJob): Promise<Set<bigint>> {
+  const leases = new Set(Array.from(rows.scan('lease'), ({ value }) => leaseMessage.decode(value).id));
+  const seen = new Set<bigint>();
+  for (const entry of entries()) {
+    const { leaseGrant, leaseRevoke } = v3RequestOf(entry) ?? {};
+    const id = (leaseGrant ?? leaseRevoke)?.id;
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    if (id === undefined || seen.has(id)) continue;
+    seen.add(id);
+    if (leaseGrant) leases.delete(id);
+    else leases.add(id);
+  }
+  return leases;
+}
+
+/** The records up to the last pin, including those that confirmed windows have added. */
+class History implements TrialBase {
+  readonly rows: Overlay;
+  readonly keys = new KeyIndex();
+  readonly leases: Set<bigint>;
+  readonly #job: RetraceJob;
+  readonly #stored: Iterator<Pair>;
+  readonly #record = new RecordView();
+  #next: Pair | undefined;
+  /** Revision up to which records were read. */
+  #revision = 1;
+  /** Last revision whose records may be missing, not counting those removed by the compaction. */
+  #lastHole = 0;
+  /** Whether every revision since the first one was confirmed. */
+  #isFromStart: boolean;
+
+  constructor(job: RetraceJob, leases: Set<bigint>) {
+    this.#job = job;
+    this.rows = new Overlay(job.rows);
+    this.leases = leases;
+    this.#stored = job.rows.scan('key')[Symbol.iterator]();
+    this.#next = this.#stored.next().value as Pair | undefined;
+    this.#isFromStart = job.pins[0]?.index === 0;
+  }
+
+  isIncomplete(revision: number): boolean {
+    return !this.#isFromStart && revision <= Math.max(this.#job.compactRevision, this.#lastHole);
+  }
+
+  isCurrent(revision: number): boolean {
+    return revision > this.#lastHole && !this.#job.isDoubtful?.(revision);
+  }
+
+  /** Returns whether the complete state at a revision is known. */
+  isExactFrom(revision: number): boolean {
+    const { compactRevision, hasCompactedHoles } = this.#job;
+    return this.#isFromStart || (revision >= compactRevision && !hasCompactedHoles && this.#lastHole === 0);
+  }
+
+  /** Reads the stored records up to a revision, without a trial. */
+  async skipTo(revision: number): Promise<void> {
+    const { compactRevision, pacer } = this.#job;
+    this.#isFromStart = false;
+    for (const row of this.#storedUpTo(revision)) {
+      const { main } = this.#index(row);
+      if (main > Math.max(this.#revision, compactRevision) + 1) this.#lastHole = main - 1;
+      this.#revision = main;
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+  }
+
+  /**
+   * Compares a trial's records with the stored ones, and adds them. Returns undefined if they contradict. A trial that
+   * has assumed an outcome cannot correct a record, because the assumption may be the error.
+   */
+  settle(trial: Trial, isAssumed: boolean): { records: RetracedRecord[]; isTrialValid: boolean } | undefined {
+    const stored = new Map<string, Pair>();
+    for (const { key, value } of this.#storedUpTo(trial.revision))
+      stored.set(latin1(key, 0, REVISION_SIZE), { key: new Uint8Array(key), value: new Uint8Array(value) });
+    const pairs = trial
+      .takeWritten()
+      .map((row) => ({ row, old: stored.get(latin1(row.key, 0, REVISION_SIZE)) }));
+    const matches = pairs.map(({ row, old }) => old && compareRecords(row, old));
+    const wrongKeyCount = stored.size - matches.filter((match) => match && match !== 'key').length;
+    const isUndecided = pairs.some(({ row }, at) => matches[at] === 'key' && !row.given.key);
+    const isRefuted = isAssumed && matches.some((match) => match === 'key' || match === 'value');
+    if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided || isRefuted) {
+      for (const row of stored.values()) this.#index(row);
+      this.#isFromStart = false;
+      this.#lastHole = this.#revision = trial.revision;
+      return undefined;
+    }
+    const records = pairs.map(({ row, old }, at) => {
+      const isStored = matches[at] === 'equal' || matches[at] === 'version';
+      const { main } = this.#index(isStored ? old! : row);
+      if (!isStored && main > this.#job.compactRevision) this.rows.put('key', row.key, row.value);
+      return { key: row.key, value: row.value, isStored };
+    });
+    this.#revision = trial.revision;
+    return { records, isTrialValid: !matches.includes('version') };
+  }
+
+  /** Yields the stored records up to a revision that were not read before. Each is valid until the next is read. */
+  *#storedUpTo(revision: number): Generator<Pair> {
+    const end = encodeRevision(revision + 1, 0);
+    while (this.#next && compareBytes(this.#next.key, end) < 0) {
+      yield this.#next;
+      this.#next = this.#stored.next().value as Pair | undefined;
+    }
+  }
+
+  #index(row: Pair): RecordView {
+    const record = decodeInto(this.#record, row);
+    this.keys.add(record, row.value, record.keyStart, record.keyEnd);
+    return record;
+  }
+}
+
+function decodeInto(record: RecordView, { key, value }: Pair): RecordView {
+  record.decodeRevision(key, 0, key.length);
+  record.decodeValue(value, 0, value.length);
+  return record;
+}
+
+/**
+ * Returns the most significant part in which two records of one revision differ. A value or lease that the entry does
+ * not hold counts as a version, because it is only as good as the previous record.
+ */
+function compareRecords(a: TrialRecord, b: Pair): 'equal' | 'version' | 'value' | 'key' {
+  if (a.key.length !== b.key.length) return 'key';
+  if (compareBytes(a.value, b.value) === 0) return 'equal';
+  const [left, right] = [decodeInto(new RecordView(), a), decodeInto(new RecordView(), b)];
+  const isSame = (start: 'keyStart' | 'valueStart', end: 'keyEnd' | 'valueEnd'): boolean =>
+    compareBytes(a.value.subarray(left[start], left[end]), b.value.subarray(right[start], right[end])) === 0;
+  if (!isSame('keyStart', 'keyEnd')) return 'key';
+  const isValueEqual = !a.given.value || isSame('valueStart', 'valueEnd');
+  return isValueEqual && (!a.given.lease || left.lease === right.lease) ? 'version' : 'value';
+}
