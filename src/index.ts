@@ -30,7 +30,7 @@ export { checkV2Store, type V2StoreOptions, type V2StoreReport } from './ops/mai
 export { createBundle, type CreateOptions, type CreateReport } from './ops/bundle/create.ts';
 export { verifyBundle, type VerifyBundleOptions } from './ops/bundle/verify.ts';
 export { drill, type DrillReport } from './ops/drill.ts';
-export { recover, type RecoverOptions, type RecoverReport } from './ops/recovery/recover.ts';
+export { recover, type RecoverOptions, type RecoverReport } from './ops/recover.ts';
 export { verifyAgainstCluster } from './ops/cluster/cluster-match.ts';
 export { restoreKeys, type RestoreKeysOptions, type RestoreKeysReport } from './ops/cluster/restore-keys.ts';
 export { editDatabase, type OfflineEditOptions, type EditReport } from './ops/maintenance/edit.ts';

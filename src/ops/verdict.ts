@@ -9,7 +9,7 @@ import { unreadable } from '../check/verdict.ts';
 import { type Finding, ToolError } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { OpenedInput } from '../input/input.ts';
-import { describeLosses, recoverCommand } from './recovery/summary.ts';
+import { describeLosses, recoverCommand } from './recover-summary.ts';
 
 export type LayerFindingSink = (finding: Finding & { layer: Layer }) => void;
 
@@ -77,7 +77,7 @@ export async function withRecoveryPlan(
   if (!report.kind.endsWith(' directory') || worstOutcome([report]) !== 'damage' || input.isLocked())
     return withRecoverCommand(report, { walDir });
   try {
-    const { recoverOpened } = await import('./recovery/recover.ts');
+    const { recoverOpened } = await import('./recover.ts');
     const plan = await recoverOpened([input], {}, input.context);
     const [loss, ...more] = describeLosses(plan);
     const rest = more.length > 0 ? `; ${plural(more.length, 'more problem')}` : '';

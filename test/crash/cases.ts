@@ -6,7 +6,7 @@ import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
 import { mapPages } from '../../src/ops/inspect/db/map.ts';
 import { extractObjects } from '../../src/ops/inspect/k8s/extract.ts';
-import { recover } from '../../src/ops/recovery/recover.ts';
+import { recover } from '../../src/ops/recover.ts';
 import { writeMetricsFile } from '../../src/ops/snapshot/metrics-file.ts';
 import { fetchSnapshot } from '../../src/ops/snapshot/fetch.ts';
 import { restoreSnapshot, type RestoreOptions } from '../../src/ops/snapshot/restore.ts';

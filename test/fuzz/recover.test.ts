@@ -8,7 +8,7 @@ import { latin1 } from '../../src/bytes/order.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
-import { recover, type RecoverReport } from '../../src/ops/recovery/recover.ts';
+import { recover, type RecoverReport } from '../../src/ops/recover.ts';
 import { filesIn } from '../check/directories.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { treeOf } from '../support/member-copy.ts';

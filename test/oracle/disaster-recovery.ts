@@ -4,7 +4,7 @@ import fs, { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { plainContext } from '../../src/ops/context.ts';
-import { recover, type RecoverReport } from '../../src/ops/recovery/recover.ts';
+import { recover, type RecoverReport } from '../../src/ops/recover.ts';
 import { runProgram } from '../cli/program.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { identityOf, readLost, type Recovered, versionsIn } from '../support/recovery-truth.ts';

@@ -47,7 +47,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
     walDir: flags['wal-dir'],
     isClusterIdIgnored: flags['ignore-cluster-id'],
   };
-  const { recover: recoverInputs } = await import('../../ops/recovery/recover.ts');
+  const { recover: recoverInputs } = await import('../../ops/recover.ts');
   const { recoverEntry, recoverText } = await import('../print/recover.ts');
   const report = await recoverInputs(operands, options, await call.context());
   if (formatOf(call) === 'simple') writeReport(recoverText(report, flags.lost));

@@ -2,9 +2,9 @@
 import { humanizeBytes, plural, withCommas } from '../../bytes/humanize.ts';
 import { showBytes } from '../../bytes/order.ts';
 import { restoreCommand } from '../../check/advice.ts';
-import { DOUBTS } from '../../ops/recovery/losses.ts';
-import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recovery/recover.ts';
-import { describeBase } from '../../ops/recovery/summary.ts';
+import { DOUBTS } from '../../recovery/losses.ts';
+import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
+import { describeBase } from '../../ops/recover-summary.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from './maintenance.ts';
 import type { ReportEntry } from './report.ts';

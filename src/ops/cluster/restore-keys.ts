@@ -17,7 +17,7 @@ import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import type { Context } from '../context.ts';
 import { readState, type StateOptions } from '../../state/state.ts';
-import { REPLACED_LEASE_TTL } from '../recovery/small-buckets.ts';
+import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
 import {
   type GuardOptions,
   isAsInSource,

@@ -38,7 +38,7 @@ import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
-import { recoverCommand } from '../recovery/summary.ts';
+import { recoverCommand } from '../recover-summary.ts';
 import { isDirectory } from '../snapshot/restore/directory.ts';
 import { assertBackupUndamaged } from '../verify-staged.ts';
 import { runningMember } from '../../member/assert-stopped.ts';

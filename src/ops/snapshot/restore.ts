@@ -18,8 +18,8 @@ import type { Version } from '../../store/schema/buckets.ts';
 import { advised, withVerify } from '../../check/advice.ts';
 import type { Context } from '../context.ts';
 import { assertOutside } from '../output-path.ts';
-import { openRemnant } from '../recovery/open-remnant.ts';
-import { describeLosses, describeRecovery } from '../recovery/summary.ts';
+import { openRemnant } from '../../input/damaged-input.ts';
+import { describeLosses, describeRecovery } from '../recover-summary.ts';
 import { type Bump, hasKubernetesData, planBump } from './restore/bump.ts';
 import {
   hasOwnDefaults,

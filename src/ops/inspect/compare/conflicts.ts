@@ -3,7 +3,7 @@ import { Pacer } from '../../../bytes/pacer.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { EffectiveWal } from '../../../member/effective-wal.ts';
-import { compareWals } from '../../recovery/shared-history.ts';
+import { compareWals } from '../../../recovery/inputs/shared-history.ts';
 import type { ComparedMember } from './member.ts';
 
 export interface Conflict {

@@ -12,7 +12,7 @@ import type { OpenedInput } from '../../../input/input.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { Context } from '../../context.ts';
-import { openRemnant } from '../../recovery/open-remnant.ts';
+import { openRemnant } from '../../../input/damaged-input.ts';
 import { newestRevision } from './source.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
@@ -93,7 +93,7 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   };
   const undamaged = await readUndamaged(input).catch(ignoreDamage);
   if (undamaged) return { path, revision: undamaged, isLowerBound: false };
-  const { recoverOpened } = await import('../../recovery/recover.ts');
+  const { recoverOpened } = await import('../../recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
   // An undamaged database shows every bump. The margin covers the entries that its WAL has lost.
   const isCertain = plan !== undefined && (plan.isComplete || plan.base.kind === 'database');

@@ -8,9 +8,9 @@ import { CorruptError, RefusedError, ToolError, UsageError } from '../../../erro
 import type { OpenedInput } from '../../../input/input.ts';
 import type { Context } from '../../context.ts';
 import { assertOutside } from '../../output-path.ts';
-import type { RecoveryOptions } from '../../recovery/plan.ts';
-import type { RecoverReport } from '../../recovery/recover.ts';
-import { describeLosses, recoverCommand } from '../../recovery/summary.ts';
+import type { RecoveryOptions } from '../../../recovery/plan.ts';
+import type { RecoverReport } from '../../recover.ts';
+import { describeLosses, recoverCommand } from '../../recover-summary.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
 /** Returns whether `path` is a directory. Returns false on error; opening the path reports that error later. */
@@ -60,7 +60,7 @@ export async function recoverTemporaryBackup(
   const remove = (): void => removeBackup(output, context);
   try {
     if (!acceptsLoss && isDirectory(input.path)) input.assertSound();
-    const { recoverOpened } = await import('../../recovery/recover.ts');
+    const { recoverOpened } = await import('../../recover.ts');
     const report = await recoverOpened([input], { ...options, output }, context, (plan) => {
       if (!plan.isComplete && !acceptsLoss) throw lossError(plan, input, walDir);
     });

@@ -9,7 +9,7 @@ import type { OpenedInput } from '../../../input/input.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
 import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
-import { openRemnant } from '../../recovery/open-remnant.ts';
+import { openRemnant } from '../../../input/damaged-input.ts';
 
 export interface OldMembers {
   path: string;

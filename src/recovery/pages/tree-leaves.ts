@@ -6,7 +6,7 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
-import { appendRange, type RevisionRange } from './ranges.ts';
+import { appendRange, type RevisionRange } from '../ranges.ts';
 import type { StateTree } from './tree.ts';
 
 export interface TreeLeaves {

@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/ops/context.ts';
-import { recover, type RecoverOptions, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
-import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
-import { put } from '../../store/apply/state-machine.ts';
-import { sealed } from '../../store/database-builder.ts';
-import { fixture } from '../../support/fixtures.ts';
-import { copyFixture } from '../../support/member-copy.ts';
-import { scratch } from '../../support/scratch.ts';
-import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
-import { puts } from '../../support/workloads.ts';
+import { plainContext } from '../../src/ops/context.ts';
+import { recover, type RecoverOptions, type RecoverReport } from '../../src/ops/recover.ts';
+import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
+import { put } from '../store/apply/state-machine.ts';
+import { sealed } from '../store/database-builder.ts';
+import { fixture } from '../support/fixtures.ts';
+import { copyFixture } from '../support/member-copy.ts';
+import { scratch } from '../support/scratch.ts';
+import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
+import { puts } from '../support/workloads.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 

@@ -8,7 +8,7 @@ import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit-changes.ts';
 import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
-import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
+import { recover, type RecoverReport } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';
 import { put } from '../../store/apply/state-machine.ts';

@@ -23,9 +23,9 @@ import type { Origin } from '../../store/schema/origin.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
 import { SurvivingDatabase } from './database.ts';
-import type { Loss } from './losses.ts';
+import type { Loss } from '../losses.ts';
 import type { SurvivingWal } from './merged-wal.ts';
-import { differentHistories } from './record-set.ts';
+import { differentHistories } from '../pages/record-set.ts';
 import { compareWals } from './shared-history.ts';
 
 /** Bytes after the last record that must be readable to show that no record follows. */

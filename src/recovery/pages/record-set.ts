@@ -7,7 +7,7 @@ import type { Source } from '../../bytes/source.ts';
 import { RefusedError } from '../../errors.ts';
 import { comparePositions, type FoundRecord, partitionPoint, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
-import { includesRevision, type RevisionRange, subtractRanges } from './ranges.ts';
+import { includesRevision, type RevisionRange, subtractRanges } from '../ranges.ts';
 import type { TreeLeaves } from './tree-leaves.ts';
 import type { StateTree } from './tree.ts';
 

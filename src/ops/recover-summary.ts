@@ -1,8 +1,8 @@
 /** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
-import { plural } from '../../bytes/humanize.ts';
-import { pathArgument } from '../../bytes/shell.ts';
-import type { RecoveryBaseKind } from './bases.ts';
-import { DOUBTS } from './losses.ts';
+import { plural } from '../bytes/humanize.ts';
+import { pathArgument } from '../bytes/shell.ts';
+import type { RecoveryBaseKind } from '../recovery/bases.ts';
+import { DOUBTS } from '../recovery/losses.ts';
 import type { RecoverReport } from './recover.ts';
 
 const BASES: Record<RecoveryBaseKind, (path: string) => string> = {

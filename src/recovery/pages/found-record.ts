@@ -6,7 +6,7 @@ import { readAt, type Source } from '../../bytes/source.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import type { Doubt, SourceCount } from './losses.ts';
+import type { Doubt, SourceCount } from '../losses.ts';
 
 /** A file or a WAL, and the way in which its records were found. */
 export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {

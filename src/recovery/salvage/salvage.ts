@@ -16,17 +16,17 @@ import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.
 import { RecordView } from '../../store/mvcc/record.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
-import type { SurvivingDatabase } from './database.ts';
-import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from './found-record.ts';
-import type { Loss } from './losses.ts';
-import { lostRevisions, mend, type Mended, unknownRevisions } from './mend.ts';
-import type { MergedWal } from './merged-wal.ts';
-import { scanRecords, scanRoots } from './page-scan.ts';
-import { appendRange, describeRanges, includesRevision, type RevisionRange } from './ranges.ts';
-import { COVERAGES_MAX, RecordSet } from './record-set.ts';
+import type { SurvivingDatabase } from '../inputs/database.ts';
+import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from '../pages/found-record.ts';
+import type { Loss } from '../losses.ts';
+import { lostRevisions, mend, type Mended, unknownRevisions } from './repair-history.ts';
+import type { MergedWal } from '../inputs/merged-wal.ts';
+import { scanRecords, scanRoots } from '../pages/page-scan.ts';
+import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../ranges.ts';
+import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
-import { readLeaves } from './tree-leaves.ts';
-import { byRecency, type StateTree, withStaleMark } from './tree.ts';
+import { readLeaves } from '../pages/tree-leaves.ts';
+import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 
 export interface SalvageJob {
   /** The databases, newest first. */

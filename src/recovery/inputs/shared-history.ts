@@ -11,7 +11,7 @@ import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import type { EffectiveWal, Stretch, WalEntry } from '../../member/effective-wal.ts';
 import { encodeRevision, REVISION_SIZE } from '../../store/mvcc/record.ts';
-import { ignoreDamage } from './page-scan.ts';
+import { ignoreDamage } from '../pages/page-scan.ts';
 
 export type Relation = 'same' | 'different' | 'unknown';
 

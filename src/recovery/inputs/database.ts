@@ -12,11 +12,11 @@ import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
-import type { RecordOrigin } from './found-record.ts';
+import type { RecordOrigin } from '../pages/found-record.ts';
 import type { SurvivingWal } from './merged-wal.ts';
-import { findMisplacedMeta, guessPageSize, ignoreDamage, scanRoots } from './page-scan.ts';
-import { readLeaves, type TreeLeaves } from './tree-leaves.ts';
-import { readStateTree, type StateTree } from './tree.ts';
+import { findMisplacedMeta, guessPageSize, ignoreDamage, scanRoots } from '../pages/page-scan.ts';
+import { readLeaves, type TreeLeaves } from '../pages/tree-leaves.ts';
+import { readStateTree, type StateTree } from '../pages/tree.ts';
 
 /** The WAL of the directory that holds a database. */
 export interface OwnWal {

@@ -6,17 +6,17 @@
  * An input without proof is a loss if the result uses it, or if it shows signs of a fork. Otherwise it is a warning,
  * because a compaction removes the proof for most old backups.
  */
-import type { Pair } from '../../store/backend/backend.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
-import type { Advanced } from './advance.ts';
+import type { Pair } from '../store/backend/backend.ts';
+import { BoltView } from '../store/backend/bolt-view.ts';
+import { encodeRevision } from '../store/mvcc/record.ts';
+import type { Advanced } from './replay-to.ts';
 import { shareMember, type Survivors } from './bases.ts';
-import type { SurvivingDatabase } from './database.ts';
-import { comparePositions, type FoundRecord, readRecord } from './found-record.ts';
+import type { SurvivingDatabase } from './inputs/database.ts';
+import { comparePositions, type FoundRecord, readRecord } from './pages/found-record.ts';
 import type { Loss } from './losses.ts';
-import type { SurvivingWal } from './merged-wal.ts';
-import { scanRecords } from './page-scan.ts';
-import type { Salvaged } from './salvage.ts';
+import type { SurvivingWal } from './inputs/merged-wal.ts';
+import { scanRecords } from './pages/page-scan.ts';
+import type { Salvaged } from './salvage/salvage.ts';
 import {
   compareRevision,
   compareWals,
@@ -25,7 +25,7 @@ import {
   leadsTo,
   rowsAt,
   writeIn,
-} from './shared-history.ts';
+} from './inputs/shared-history.ts';
 
 type Result = Advanced & { salvaged?: Salvaged };
 

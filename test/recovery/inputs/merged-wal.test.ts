@@ -9,7 +9,7 @@ import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
 import { plainContext, recover } from '../../../src/index.ts';
-import type { RecoverOptions } from '../../../src/ops/recovery/recover.ts';
+import type { RecoverOptions } from '../../../src/ops/recover.ts';
 import { runProgram } from '../../cli/program.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';

@@ -9,8 +9,8 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import type { BucketName, Version } from '../../store/schema/buckets.ts';
 import { encodeIndex, type Row } from '../../store/schema/rows.ts';
-import type { Loss } from './losses.ts';
-import type { StateTree } from './tree.ts';
+import type { Loss } from '../losses.ts';
+import type { StateTree } from '../pages/tree.ts';
 
 /** Buckets that must come from one tree, with the name of their content if losing it matters after a restore. */
 const GROUPS: ReadonlyArray<{ buckets: readonly BucketName[]; content?: string; ifLost?: string }> = [

@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/ops/context.ts';
-import { recover, type RecoverReport } from '../../../src/ops/recovery/recover.ts';
-import { filesIn } from '../../check/directories.ts';
-import { mapDatabase } from '../../fuzz/database-map.ts';
-import { put, remove } from '../../store/apply/state-machine.ts';
-import { sealed } from '../../store/database-builder.ts';
-import { fixture } from '../../support/fixtures.ts';
-import { copyFixture } from '../../support/member-copy.ts';
-import { scratch } from '../../support/scratch.ts';
-import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
-import { compact, puts } from '../../support/workloads.ts';
+import { plainContext } from '../../src/ops/context.ts';
+import { recover, type RecoverReport } from '../../src/ops/recover.ts';
+import { filesIn } from '../check/directories.ts';
+import { mapDatabase } from '../fuzz/database-map.ts';
+import { put, remove } from '../store/apply/state-machine.ts';
+import { sealed } from '../store/database-builder.ts';
+import { fixture } from '../support/fixtures.ts';
+import { copyFixture } from '../support/member-copy.ts';
+import { scratch } from '../support/scratch.ts';
+import { type Request, SimulatedMember, walPath } from '../support/simulated-member.ts';
+import { compact, puts } from '../support/workloads.ts';
 
 /** Makes the plan in both orders of the inputs. */
 async function plan(...inputs: string[]): Promise<RecoverReport> {

@@ -6,9 +6,9 @@ import type { Pacer } from '../../bytes/pacer.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
-import { type FoundRecord, readHead, partitionPoint } from './found-record.ts';
-import { appendRange, type RevisionRange, subtractRanges } from './ranges.ts';
-import type { RecordSet } from './record-set.ts';
+import { type FoundRecord, readHead, partitionPoint } from '../pages/found-record.ts';
+import { appendRange, type RevisionRange, subtractRanges } from '../ranges.ts';
+import type { RecordSet } from '../pages/record-set.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
 
