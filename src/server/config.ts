@@ -6,7 +6,7 @@ import type { Disk } from '../bytes/disk.ts';
 import type { Until } from '../state/until.ts';
 import { UsageError } from '../errors.ts';
 import { addressOf } from '../format/urls.ts';
-import { DEFAULT_LIMITS } from '../rpc/limits.ts';
+import { DEFAULT_LIMITS } from './transport/limits.ts';
 import type { EngineName } from '../store/backend/engine-name.ts';
 import type { ServerLog } from './log.ts';
 import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../member/cluster-plan.ts';

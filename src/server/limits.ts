@@ -1,5 +1,5 @@
 /** Derives client resource limits from the configuration and the host's limits. */
-import { DEFAULT_LIMITS, type Limits } from '../rpc/limits.ts';
+import { DEFAULT_LIMITS, type Limits } from './transport/limits.ts';
 import type { ServerConfig } from './config.ts';
 import type { ServerLog } from './log.ts';
 import { REQUEST_OVERHEAD } from './services.ts';

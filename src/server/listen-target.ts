@@ -1,7 +1,7 @@
 /** Converts configured URLs to listen addresses. */
 import { lstat, unlink } from 'node:fs/promises';
-import type { Listen } from '../rpc/port.ts';
-import type { SecureLayer } from '../rpc/secure.ts';
+import type { Listen } from './transport/port.ts';
+import type { SecureLayer } from './transport/secure.ts';
 import { addressOf } from '../format/urls.ts';
 
 /** An address in the form that Node's `listen` accepts. */

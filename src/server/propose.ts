@@ -6,7 +6,7 @@
 import type { MessageInit } from '../format/proto/field.ts';
 import { type ConfChange, confChange, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../format/proto/rpcpb.ts';
-import type { EntryInput } from '../format/wal/frames.ts';
+import type { EntryInput } from './raft-log/frames.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
 import type { Applied } from './core.ts';

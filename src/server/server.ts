@@ -3,13 +3,13 @@
  * after a failure that makes it unsafe to continue.
  */
 import { addressOf } from '../format/urls.ts';
-import { type RpcServer, startRpcServer as startRpc } from '../rpc/http2-server.ts';
-import { deferred } from '../rpc/deferred.ts';
-import type { Limits } from '../rpc/limits.ts';
-import { MethodTable } from '../rpc/methods.ts';
-import type { Methods } from '../rpc/handler-types.ts';
-import type { SecureLayer } from '../rpc/secure.ts';
-import type { ServerStats } from '../rpc/stats.ts';
+import { type RpcServer, startRpcServer as startRpc } from './transport/http2-server.ts';
+import { deferred } from './transport/deferred.ts';
+import type { Limits } from './transport/limits.ts';
+import { MethodTable } from './transport/methods.ts';
+import type { Methods } from './transport/handler-types.ts';
+import type { SecureLayer } from './transport/secure.ts';
+import type { ServerStats } from './transport/stats.ts';
 import { STREAM_PATHS, UNARY_PATHS, WAITING_PATHS } from './api-paths.ts';
 import { bcryptCostOf } from './auth/bcrypt.ts';
 import { Passwords } from './auth/passwords.ts';

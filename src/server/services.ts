@@ -1,7 +1,7 @@
 /** Creates all services on top of one core, together with their shared state. */
 import { randomBytes } from 'node:crypto';
-import type { Methods } from '../rpc/handler-types.ts';
-import { WatchHub } from '../store/mvcc/watch.ts';
+import type { Methods } from './transport/handler-types.ts';
+import { WatchHub } from './watch/watch.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import { MONOTONIC_CLOCK } from './clock.ts';
 import { Access } from './auth/access.ts';

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realDisk } from '../../src/bytes/disk.ts';
 import type { DurableBackend } from '../../src/store/backend/backend.ts';
-import { BoltBackend } from '../../src/store/backend/bolt.ts';
-import { LevelBackend } from '../../src/store/backend/level.ts';
+import { BoltBackend } from '../../src/server/backend/bolt.ts';
+import { LevelBackend } from '../../src/server/backend/level.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { median } from './measure.ts';
 

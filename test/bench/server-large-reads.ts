@@ -8,7 +8,14 @@ import { putRequest, rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { watchRequest } from '../../src/format/proto/watchpb.ts';
 import { frames } from '../../src/rpc/framing.ts';
 import type { EtcdServer } from '../oracle/etcd.ts';
-import { callFrame, encodeFrame, FLAG, FRAME, RawClient, resetFrame } from '../rpc/raw-client.ts';
+import {
+  callFrame,
+  encodeFrame,
+  FLAG,
+  FRAME,
+  RawClient,
+  resetFrame,
+} from '../server/transport/raw-client.ts';
 import { memory } from './server-process.ts';
 
 const RANGE = '/etcdserverpb.KV/Range';

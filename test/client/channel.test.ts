@@ -8,7 +8,7 @@ import { RpcError, STATUS, type Status } from '../../src/rpc/status.ts';
 import { selfSigned } from '../support/authority.ts';
 import { openChannel } from '../support/channel.ts';
 import { until } from '../support/wait.ts';
-import { serverUnderTest, text, type UnderTest, words } from '../rpc/server-under-test.ts';
+import { serverUnderTest, text, type UnderTest, words } from '../server/transport/server-under-test.ts';
 
 const hasStatus =
   (status: Status, message?: string | RegExp) =>

@@ -6,7 +6,7 @@ import { Client } from '../../src/client/client.ts';
 import { decodeKeyValue, prefixRange } from '../../src/client/kv.ts';
 import { authenticateResponse } from '../../src/format/proto/auth-service.ts';
 import { snapshotResponse } from '../../src/format/proto/maintenance-service.ts';
-import type { UnaryHandler } from '../../src/rpc/handler-types.ts';
+import type { UnaryHandler } from '../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { parseTimeout } from '../../src/rpc/timeout.ts';
 import { scratch } from '../support/scratch.ts';

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
-import { BoltBackend } from '../../src/store/backend/bolt.ts';
+import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { type Content, contentOfFile } from '../support/database-content.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';

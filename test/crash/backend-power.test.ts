@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { type Finding } from '../../src/errors.ts';
-import { BoltBackend } from '../../src/store/backend/bolt.ts';
+import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { type Content, contentOfFile } from '../support/database-content.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
 import { type Random, randomFor } from '../support/mutate.ts';

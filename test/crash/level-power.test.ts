@@ -11,7 +11,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { LevelBackend } from '../../src/store/backend/level.ts';
+import { LevelBackend } from '../../src/server/backend/level.ts';
 import { LevelView } from '../../src/store/backend/level-files.ts';
 import type { Content } from '../support/database-content.ts';
 import { type DiskCall, hastyDisk } from '../support/faulty-disk.ts';

@@ -11,7 +11,7 @@ import { plainContext } from '../../src/ops/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { migrate } from '../../src/ops/maintenance/migrate.ts';
-import { LevelBackend } from '../../src/store/backend/level.ts';
+import { LevelBackend } from '../../src/server/backend/level.ts';
 import { type Content } from '../support/database-content.ts';
 import { type DiskCall, faultyDisk, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
 import { contentOfLevel } from '../support/level-content.ts';

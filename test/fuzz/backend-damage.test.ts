@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
-import { BoltBackend } from '../../src/store/backend/bolt.ts';
+import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { Tally } from '../crash/tally.ts';
 import { type Content, contentOfFile, copyOf } from '../support/database-content.ts';

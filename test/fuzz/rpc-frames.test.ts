@@ -5,8 +5,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { callFrame, encodeFrame, encodeHeaders, FLAG, FRAME, PREFACE, RawClient } from '../rpc/raw-client.ts';
-import { serverUnderTest, text, words } from '../rpc/server-under-test.ts';
+import {
+  callFrame,
+  encodeFrame,
+  encodeHeaders,
+  FLAG,
+  FRAME,
+  PREFACE,
+  RawClient,
+} from '../server/transport/raw-client.ts';
+import { serverUnderTest, text, words } from '../server/transport/server-under-test.ts';
 import { type Random, randomFor } from '../support/mutate.ts';
 import { SEED } from '../support/tier.ts';
 import { until } from '../support/wait.ts';

@@ -8,7 +8,7 @@ import { Channel } from '../../src/client/channel.ts';
 import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { watchRequest } from '../../src/format/proto/watchpb.ts';
 import { STATUS } from '../../src/rpc/status.ts';
-import { callFrame, encodeFrame, FLAG, FRAME, PREFACE } from '../rpc/raw-client.ts';
+import { callFrame, encodeFrame, FLAG, FRAME, PREFACE } from '../server/transport/raw-client.ts';
 import { put } from '../support/served.ts';
 import { type Attacked, MB, underAttack, until, type Victim } from './under-attack.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Channel } from '../../src/client/channel.ts';
-import { callFrame, encodeFrame, FRAME, PREFACE } from '../rpc/raw-client.ts';
+import { callFrame, encodeFrame, FRAME, PREFACE } from '../server/transport/raw-client.ts';
 import { MB, underAttack, until, type Victim } from './under-attack.ts';
 
 /** Short timeouts that expire within a test. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { callFrame, encodeFrame, FLAG, FRAME, PREFACE, resetFrame } from '../rpc/raw-client.ts';
+import { callFrame, encodeFrame, FLAG, FRAME, PREFACE, resetFrame } from '../server/transport/raw-client.ts';
 import { type Attacked, underAttack, until, type Victim } from './under-attack.ts';
 
 const WATCH = '/etcdserverpb.Watch/Watch';

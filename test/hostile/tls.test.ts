@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { Authority, type Identity, writePair } from '../support/authority.ts';
-import { encodeFrame, FRAME, PREFACE } from '../rpc/raw-client.ts';
+import { encodeFrame, FRAME, PREFACE } from '../server/transport/raw-client.ts';
 import { scratch } from '../support/scratch.ts';
 import { metric } from './accounts.ts';
 import { type Attacked, MB, underAttackByTls, until, type Victim } from './under-attack.ts';

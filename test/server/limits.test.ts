@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_LIMITS } from '../../src/rpc/limits.ts';
+import { DEFAULT_LIMITS } from '../../src/server/transport/limits.ts';
 import { defaultConfig } from '../../src/server/config.ts';
 import { limitsOf } from '../../src/server/limits.ts';
 import { keptLog } from './monitor/healthy-view.ts';

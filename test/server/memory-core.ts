@@ -10,7 +10,7 @@ import { readOnlyError, rpcErrorOf } from '../../src/server/rpc-errors.ts';
 import { Applier } from '../../src/store/apply/applier.ts';
 import type { DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
-import { FileView } from '../../src/store/backend/views.ts';
+import { FileView } from '../../src/server/backend/views.ts';
 import { KeyValues } from '../../src/store/mvcc/key-values.ts';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { buildDatabase, MEMBER, metaRows } from '../store/database-builder.ts';

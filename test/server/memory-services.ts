@@ -7,7 +7,7 @@ import { hashKvRequest } from '../../src/format/proto/kvpb.ts';
 import * as lease from '../../src/format/proto/lease-service.ts';
 import * as maintenance from '../../src/format/proto/maintenance-service.ts';
 import { alarmRequest, leaseGrantRequest, leaseRevokeRequest } from '../../src/format/proto/rpcpb.ts';
-import type { Methods } from '../../src/rpc/handler-types.ts';
+import type { Methods } from '../../src/server/transport/handler-types.ts';
 import { KeyNotifier } from '../../src/server/services/key-notifier.ts';
 import { Lessor } from '../../src/server/lessor.ts';
 import { clusterService } from '../../src/server/services/cluster.ts';

@@ -4,7 +4,7 @@ import { mock, test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import { ENTRY_TYPE, type HardState } from '../../src/format/proto/raftpb.ts';
 import { requestOf } from '../../src/format/proto/request.ts';
-import type { EntryInput } from '../../src/format/wal/frames.ts';
+import type { EntryInput } from '../../src/server/raft-log/frames.ts';
 import { Proposer, type ProposerOptions } from '../../src/server/propose.ts';
 import { type RpcError, STATUS } from '../../src/rpc/status.ts';
 import { WriteStats } from '../../src/server/monitor/stats.ts';

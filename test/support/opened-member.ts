@@ -5,7 +5,7 @@ import { clusterId, memberId } from '../../src/format/ids.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import type { InternalRaftRequest } from '../../src/format/proto/rpcpb.ts';
-import type { EntryInput } from '../../src/format/wal/frames.ts';
+import type { EntryInput } from '../../src/server/raft-log/frames.ts';
 import type { OpenedMember, OpenMemberOptions } from '../../src/server/start/member-options.ts';
 import { raftSnapshotOf } from '../../src/server/start/membership.ts';
 import { openMember } from '../../src/server/start/start.ts';

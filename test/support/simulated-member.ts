@@ -13,7 +13,7 @@ import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { Applier, type CommittedEntry } from '../../src/store/apply/applier.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
-import { BoltBackend } from '../../src/store/backend/bolt.ts';
+import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { KeyValues } from '../../src/store/mvcc/key-values.ts';
 import { snapFile } from '../check/directories.ts';
 import { MEMBER, text } from '../store/database-builder.ts';

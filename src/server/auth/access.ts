@@ -5,7 +5,7 @@
  */
 import type { RequestName } from '../../format/proto/request.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
-import type { Call } from '../../rpc/handler-types.ts';
+import type { Call } from '../transport/handler-types.ts';
 import {
   Principal,
   type Authority,

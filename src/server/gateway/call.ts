@@ -4,7 +4,7 @@
  */
 import { type Meter, type Steps, type Work } from '../../bytes/steps.ts';
 import type { Message } from '../../format/proto/field.ts';
-import { type Call, inTurns, type Stream } from '../../rpc/handler-types.ts';
+import { type Call, inTurns, type Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { HttpResponse } from '../monitor/http-exchange.ts';
 import { jsonInSteps, jsonOf } from '../../format/proto/to-json.ts';

@@ -4,7 +4,7 @@
  */
 import { posix } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import type { Method, MethodTable } from '../../rpc/methods.ts';
+import type { Method, MethodTable } from '../transport/methods.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import type { ServerLog } from '../log.ts';

@@ -4,9 +4,9 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { MessageSizeError } from '../../rpc/framing.ts';
-import type { BodyAccount } from '../../rpc/http-call.ts';
-import { LateRequestError } from '../../rpc/http2-request.ts';
-import { DEFAULT_LIMITS } from '../../rpc/limits.ts';
+import type { BodyAccount } from '../transport/http-call.ts';
+import { LateRequestError } from '../transport/http2-request.ts';
+import { DEFAULT_LIMITS } from '../transport/limits.ts';
 
 /** An HTTP/1.1 or HTTP/2 request. */
 export interface HttpRequest extends Readable {

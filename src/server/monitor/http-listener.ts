@@ -1,9 +1,9 @@
 /** An HTTP/1.1-only listener for `--listen-metrics-urls` and `--listen-client-http-urls`. */
 import type { AddressInfo } from 'node:net';
 import { ToolError } from '../../errors.ts';
-import { Http1Server } from '../../rpc/http1.ts';
-import { DEFAULT_LIMITS, type Limits } from '../../rpc/limits.ts';
-import { ServerStats } from '../../rpc/stats.ts';
+import { Http1Server } from '../transport/http1.ts';
+import { DEFAULT_LIMITS, type Limits } from '../transport/limits.ts';
+import { ServerStats } from '../transport/stats.ts';
 import type { EndpointHandler } from './http-exchange.ts';
 import { listenTarget, removeStaleSocket } from '../listen-target.ts';
 

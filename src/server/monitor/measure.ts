@@ -10,7 +10,7 @@ import {
   type Stream,
   type StreamHandler,
   type UnaryHandler,
-} from '../../rpc/handler-types.ts';
+} from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { ServerLog } from '../log.ts';
 import { Histogram } from './histogram.ts';

@@ -2,8 +2,8 @@
  * Metrics that etcdkit adds to etcd's: the resources that clients use, and the number of rejections. etcd exposes
  * resource use only through Go runtime metrics, and reports rejections only in its log.
  */
-import { DEFAULT_LIMITS, type Limits } from '../../rpc/limits.ts';
-import { REFUSALS } from '../../rpc/stats.ts';
+import { DEFAULT_LIMITS, type Limits } from '../transport/limits.ts';
+import { REFUSALS } from '../transport/stats.ts';
 import type { Adder, MetricsOptions, Sample } from './metrics.ts';
 
 export function addOwn(add: Adder, options: MetricsOptions): void {

@@ -3,7 +3,7 @@
  * Histogram buckets match etcd's.
  */
 import type { RequestName } from '../../format/proto/request.ts';
-import { ServerStats } from '../../rpc/stats.ts';
+import { ServerStats } from '../transport/stats.ts';
 import { AccessStats } from '../auth/access-stats.ts';
 import { doublingBounds, Durations, Histogram } from './histogram.ts';
 

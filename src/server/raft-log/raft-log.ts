@@ -11,7 +11,7 @@ import { removeTree, stageDirectory } from '../../bytes/staging.ts';
 import { ToolError } from '../../errors.ts';
 import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
-import { type EntryInput, FrameBuffer, type FrameMark } from '../../format/wal/frames.ts';
+import { type EntryInput, FrameBuffer, type FrameMark } from './frames.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
 import type { Version } from '../../store/schema/buckets.ts';

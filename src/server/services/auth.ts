@@ -8,7 +8,7 @@ import type { MessageInit, Message } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { Value } from '../../format/proto/message.ts';
 import type { RequestName } from '../../format/proto/request.ts';
-import type { Call, Methods, UnaryHandler } from '../../rpc/handler-types.ts';
+import type { Call, Methods, UnaryHandler } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { AccessStats } from '../auth/access-stats.ts';
 import type { Access } from '../auth/access.ts';

@@ -18,7 +18,7 @@ import {
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import { encodeMember, type Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import type { Methods } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';

@@ -13,7 +13,7 @@ import {
   type RequestOp,
   type TxnRequest,
 } from '../../format/proto/rpcpb.ts';
-import type { Call } from '../../rpc/handler-types.ts';
+import type { Call } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { costOf } from '../../store/apply/quota.ts';
 import type { Head, KeyRange, Stored } from '../../store/mvcc/key-values.ts';

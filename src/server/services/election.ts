@@ -3,7 +3,7 @@ import * as messages from '../../format/proto/concurrency-services.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { Value } from '../../format/proto/message.ts';
-import type { Call, Methods, Stream } from '../../rpc/handler-types.ts';
+import type { Call, Methods, Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { Acting, clientError, Contest, type ContestOptions, type Stake } from './concurrency.ts';
 import type { Core } from '../core.ts';

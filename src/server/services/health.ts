@@ -7,7 +7,7 @@ import {
   healthCheckResponse,
   SERVING_STATUS,
 } from '../../format/proto/concurrency-services.ts';
-import type { Methods, Stream } from '../../rpc/handler-types.ts';
+import type { Methods, Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { Waker } from './waker.ts';
 import { sendWaiting, serverStream, unary } from './method.ts';

@@ -23,7 +23,7 @@ import {
   type TxnRequest,
   txnRequest,
 } from '../../format/proto/rpcpb.ts';
-import { type Call, inTurns, type Methods } from '../../rpc/handler-types.ts';
+import { type Call, inTurns, type Methods } from '../transport/handler-types.ts';
 import { costOf } from '../../store/apply/quota.ts';
 import { readRange } from '../../store/apply/range.ts';
 import { readTxn } from '../../store/apply/txn.ts';

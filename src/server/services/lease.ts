@@ -10,7 +10,7 @@ import {
   leaseTimeToLiveResponse,
 } from '../../format/proto/lease-service.ts';
 import { leaseGrantRequest, type LeaseGrantRequest, leaseRevokeRequest } from '../../format/proto/rpcpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import type { Methods } from '../transport/handler-types.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import { freshLeaseId } from './lease-ids.ts';

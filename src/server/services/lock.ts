@@ -6,7 +6,7 @@ import {
   unlockResponse,
 } from '../../format/proto/concurrency-services.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import type { Methods } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { Acting, clientError, Contest, type ContestOptions, type Entered } from './concurrency.ts';
 import type { Core } from '../core.ts';

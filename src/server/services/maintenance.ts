@@ -23,7 +23,7 @@ import {
   type AlarmRequest,
   alarmRequest,
 } from '../../format/proto/rpcpb.ts';
-import type { Call, Methods } from '../../rpc/handler-types.ts';
+import type { Call, Methods } from '../transport/handler-types.ts';
 import type { DurableView } from '../../store/backend/backend.ts';
 import { hashDatabase } from '../../store/database-hash.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';

@@ -6,7 +6,7 @@ import type { Steps } from '../../bytes/steps.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { type RangeResponse, rangeStreamResponse, type ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER } from '../../format/proto/rpcpb.ts';
-import { inTurns, type Methods } from '../../rpc/handler-types.ts';
+import { inTurns, type Methods } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { planOf } from '../../store/apply/range-plan.ts';
 import { type ReadContext, readRange } from '../../store/apply/range.ts';

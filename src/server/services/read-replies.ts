@@ -5,7 +5,7 @@
 import type { Meter, Steps } from '../../bytes/steps.ts';
 import { Writer } from '../../bytes/writer.ts';
 import { type RangeResponse, rangeResponse, type TxnResponse, txnResponse } from '../../format/proto/kvpb.ts';
-import { takeReplyBuffer } from '../../rpc/reply-buffers.ts';
+import { takeReplyBuffer } from '../transport/reply-buffers.ts';
 import { valueFieldSize } from '../../store/mvcc/key-value.ts';
 
 /** Tags of `RangeResponse.kvs`, `TxnResponse.responses` and `ResponseOp.response_range`. */

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { Pacer } from '../../bytes/pacer.ts';
 import { snapshotRequest, snapshotResponse } from '../../format/proto/maintenance-service.ts';
-import type { Stream, StreamHandler } from '../../rpc/handler-types.ts';
+import type { Stream, StreamHandler } from '../transport/handler-types.ts';
 import type { FileStream } from '../../store/backend/backend.ts';
 import type { Core } from '../core.ts';
 import type { DiskStats } from '../monitor/stats.ts';

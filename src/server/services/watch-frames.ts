@@ -4,7 +4,7 @@
  */
 import { Writer } from '../../bytes/writer.ts';
 import { type ResponseHeader, responseHeader } from '../../format/proto/kvpb.ts';
-import type { EventBatch } from '../../store/mvcc/event-batch.ts';
+import type { EventBatch } from '../watch/event-batch.ts';
 
 const HEADER_TAG = 0x0a;
 const WATCH_ID_TAG = 0x10;

@@ -13,10 +13,10 @@ import {
   type WatchResponse,
   watchResponse,
 } from '../../format/proto/watchpb.ts';
-import type { Stream } from '../../rpc/handler-types.ts';
+import type { Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { EventBatch } from '../../store/mvcc/event-batch.ts';
-import type { Subscriber, Watcher, WatchHub, WatchOptions } from '../../store/mvcc/watch.ts';
+import type { EventBatch } from '../watch/event-batch.ts';
+import type { Subscriber, Watcher, WatchHub, WatchOptions } from '../watch/watch.ts';
 import type { Access, Caller } from '../auth/access.ts';
 import type { WatchStats } from '../monitor/stats.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';

@@ -4,11 +4,11 @@
  */
 import type { Access } from '../auth/access.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
-import type { Methods } from '../../rpc/handler-types.ts';
+import type { Methods } from '../transport/handler-types.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import type { WatchedKeys } from '../../store/mvcc/events.ts';
+import type { WatchedKeys } from '../watch/events.ts';
 import type { KeyValues } from '../../store/mvcc/key-values.ts';
-import { WatchHub } from '../../store/mvcc/watch.ts';
+import { WatchHub } from '../watch/watch.ts';
 import { WatchStats } from '../monitor/stats.ts';
 import { WatchFrames } from './watch-frames.ts';
 import { WatchSession } from './watch-session.ts';

@@ -4,7 +4,7 @@ import type { Pacer } from '../../bytes/pacer.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { Applier, ApplierOptions } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import type { BoltOptions } from '../../store/backend/bolt.ts';
+import type { BoltOptions } from '../backend/bolt.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import type { ServerLog } from '../log.ts';

@@ -9,7 +9,7 @@ import { encodeMember, type Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import { v2Request } from '../../format/proto/v2pb.ts';
-import type { EntryInput } from '../../format/wal/frames.ts';
+import type { EntryInput } from '../raft-log/frames.ts';
 import { VERSION_PATH } from '../../member/cluster-log.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import { zerosOf } from '../../member/snap-file.ts';

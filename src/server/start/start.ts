@@ -16,7 +16,7 @@ import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { verify } from '../../check/verify.ts';
 import type { BackendView, DurableBackend } from '../../store/backend/backend.ts';
-import { BoltBackend } from '../../store/backend/bolt.ts';
+import { BoltBackend } from '../backend/bolt.ts';
 import { engineAt, type EngineName } from '../../store/backend/engine-name.ts';
 import { invalidateAfter } from '../../store/backend/replaced-file.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
@@ -221,7 +221,7 @@ function engineFor(database: string, wanted: EngineName | undefined): EngineName
 function opener(engine: EngineName): NonNullable<OpenMemberOptions['openBackend']> {
   return async (disk, path, options) => {
     if (engine === 'bolt') return await BoltBackend.open(disk, path, options);
-    const { LevelBackend } = await import('../../store/backend/level.ts');
+    const { LevelBackend } = await import('../backend/level.ts');
     return await LevelBackend.open(disk, path, options);
   };
 }

@@ -1,6 +1,6 @@
 /** Builds the TLS state that all secure listeners share. */
 import type { Disk } from '../../bytes/disk.ts';
-import type { HandshakeStats } from '../../rpc/secure.ts';
+import type { HandshakeStats } from '../transport/secure.ts';
 import type { ServerLog } from '../log.ts';
 import { Certificates, type KeyPair, readKeyPair } from './certificates.ts';
 import { missingCipherSuites } from './cipher-suites.ts';

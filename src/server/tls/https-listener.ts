@@ -1,8 +1,8 @@
 /** An HTTPS listener for HTTP/1.1 and HTTP/2 without gRPC, like Go's net/http. All client port limits apply. */
-import { startRpcServer } from '../../rpc/http2-server.ts';
-import type { Limits } from '../../rpc/limits.ts';
-import type { SecureLayer } from '../../rpc/secure.ts';
-import type { ServerStats } from '../../rpc/stats.ts';
+import { startRpcServer } from '../transport/http2-server.ts';
+import type { Limits } from '../transport/limits.ts';
+import type { SecureLayer } from '../transport/secure.ts';
+import type { ServerStats } from '../transport/stats.ts';
 import { listenTarget, removeStaleSocket } from '../listen-target.ts';
 import type { ServerLog } from '../log.ts';
 import type { HttpListener } from '../monitor/http-listener.ts';

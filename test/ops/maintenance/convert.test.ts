@@ -16,7 +16,7 @@ import { describe, test } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { convert } from '../../../src/ops/maintenance/convert.ts';
-import { LevelBackend } from '../../../src/store/backend/level.ts';
+import { LevelBackend } from '../../../src/server/backend/level.ts';
 import { tarOf } from '../../support/archives.ts';
 import { contentOfFile } from '../../support/database-content.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';

@@ -8,7 +8,7 @@ import { convert } from '../../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../../src/ops/maintenance/defrag.ts';
 import { rebuildLevel } from '../../../src/ops/maintenance/level-rebuild.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
-import { LevelBackend } from '../../../src/store/backend/level.ts';
+import { LevelBackend } from '../../../src/server/backend/level.ts';
 import { failureOf, hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
 import { contentOfLevel } from '../../support/level-content.ts';
 import { copyFixture, treeOf } from '../../support/member-copy.ts';

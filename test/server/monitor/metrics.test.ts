@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_LIMITS } from '../../../src/rpc/limits.ts';
+import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
 import { CallStats, MethodStats } from '../../../src/server/monitor/measure.ts';
 import { createMetrics, type MetricsOptions } from '../../../src/server/monitor/metrics.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RequestStats } from '../../../src/server/monitor/stats.ts';
-import { WatchHub } from '../../../src/store/mvcc/watch.ts';
+import { WatchHub } from '../../../src/server/watch/watch.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { viewOf } from '../../../src/server/monitor/view.ts';
 import { MEMBER } from '../../store/database-builder.ts';

@@ -17,7 +17,7 @@ import {
 } from '../../../src/format/proto/maintenance-service.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { putRequest, type RangeRequest, rangeRequest } from '../../../src/format/proto/rpcpb.ts';
-import type { Methods } from '../../../src/rpc/handler-types.ts';
+import type { Methods } from '../../../src/server/transport/handler-types.ts';
 import { defaultConfig } from '../../../src/server/config.ts';
 import { openMountable, startMount } from '../../../src/server/mount/mount.ts';
 import type { ServerTarget } from '../../../src/server/target.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { mkdirSync } from 'node:fs';
 import { type Disk, realDisk } from '../../../src/bytes/disk.ts';
 import type { HardState } from '../../../src/format/proto/raftpb.ts';
-import type { EntryInput } from '../../../src/format/wal/frames.ts';
+import type { EntryInput } from '../../../src/server/raft-log/frames.ts';
 import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
 import { RaftLog, type RaftLogOptions } from '../../../src/server/raft-log/raft-log.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as messages from '../../../src/format/proto/lease-service.ts';
 import { leaseGrantRequest, leaseRevokeRequest } from '../../../src/format/proto/rpcpb.ts';
-import type { Methods } from '../../../src/rpc/handler-types.ts';
+import type { Methods } from '../../../src/server/transport/handler-types.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
 import { Lessor } from '../../../src/server/lessor.ts';
 import { etcdError } from '../../../src/server/rpc-errors.ts';

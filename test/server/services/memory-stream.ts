@@ -1,5 +1,5 @@
 /** An in-process stream whose client reads only when the test calls `take`. */
-import type { Stream } from '../../../src/rpc/handler-types.ts';
+import type { Stream } from '../../../src/server/transport/handler-types.ts';
 
 export class MemoryStream implements Stream {
   readonly path: string;

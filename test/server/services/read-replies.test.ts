@@ -16,7 +16,7 @@ import {
   txnRequest,
 } from '../../../src/format/proto/rpcpb.ts';
 import { jsonInSteps, jsonOf } from '../../../src/format/proto/to-json.ts';
-import type { Call } from '../../../src/rpc/handler-types.ts';
+import type { Call } from '../../../src/server/transport/handler-types.ts';
 import { Compactions } from '../../../src/server/compactions.ts';
 import { RequestStats, Stats } from '../../../src/server/monitor/stats.ts';
 import { kvService } from '../../../src/server/services/kv.ts';

@@ -9,7 +9,7 @@ import { message } from '../../../src/format/proto/message.ts';
 import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.ts';
 import { watchService } from '../../../src/server/services/watch.ts';
 import { viewKeyValue } from '../../../src/store/mvcc/key-value.ts';
-import { WatchHub } from '../../../src/store/mvcc/watch.ts';
+import { WatchHub } from '../../../src/server/watch/watch.ts';
 import { isFull } from '../../support/tier.ts';
 import { EndlessStore } from './endless-store.ts';
 import { MemoryStream } from './memory-stream.ts';

@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk.ts';
-import { ServerStats } from '../../../src/rpc/stats.ts';
+import { ServerStats } from '../../../src/server/transport/stats.ts';
 import { defaultConfig, type RunningServer, type ServerConfig } from '../../../src/server/config.ts';
 import { type ClientTlsOptions, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';

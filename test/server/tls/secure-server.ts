@@ -5,15 +5,15 @@ import type { TestContext } from 'node:test';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { realDisk } from '../../../src/bytes/disk.ts';
 import type { ChannelTls } from '../../../src/client/channel.ts';
-import type { ServerOptions } from '../../../src/rpc/http2-server.ts';
-import { ServerStats } from '../../../src/rpc/stats.ts';
+import type { ServerOptions } from '../../../src/server/transport/http2-server.ts';
+import { ServerStats } from '../../../src/server/transport/stats.ts';
 import { type ClientTls, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';
 import { Authority, type Identity, type Issued, writePair } from '../../support/authority.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
-import { serverUnderTest, type UnderTest } from '../../rpc/server-under-test.ts';
+import { serverUnderTest, type UnderTest } from '../transport/server-under-test.ts';
 
 export interface Secured {
   under: UnderTest;

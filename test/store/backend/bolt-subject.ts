@@ -2,7 +2,7 @@
 import type { TestContext } from 'node:test';
 import { join } from 'node:path';
 import type { Disk } from '../../../src/bytes/disk.ts';
-import { BoltBackend, type BoltOptions } from '../../../src/store/backend/bolt.ts';
+import { BoltBackend, type BoltOptions } from '../../../src/server/backend/bolt.ts';
 import { latin1 } from '../../support/bolt-spec.ts';
 import { contentOfFile } from '../../support/database-content.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';

@@ -7,7 +7,7 @@ import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { defragment } from '../../../src/ops/maintenance/defrag.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
-import { BoltBackend } from '../../../src/store/backend/bolt.ts';
+import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { invalidateAfter } from '../../../src/store/backend/replaced-file.ts';
 import { assertUnchanged, type Database, openDatabase } from '../../../src/store/database.ts';
 import { copyFixture } from '../../support/member-copy.ts';

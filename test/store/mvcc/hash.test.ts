@@ -6,7 +6,7 @@ import { realDisk } from '../../../src/bytes/disk.ts';
 import { Pacer } from '../../../src/bytes/pacer.ts';
 import { CorruptError, ToolError, UsageError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
-import { BoltBackend } from '../../../src/store/backend/bolt.ts';
+import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { hashKv, type RevisionHash } from '../../../src/store/mvcc/hash.ts';
 import { KeyValues } from '../../../src/store/mvcc/key-values.ts';
 import { openDatabase } from '../../../src/store/database.ts';

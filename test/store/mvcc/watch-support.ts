@@ -1,14 +1,14 @@
 /** A hub on an in-memory store with manually triggered turns, and a client that records its events. */
 import { event } from '../../../src/format/proto/mvccpb.ts';
-import type { EventBatch } from '../../../src/store/mvcc/event-batch.ts';
+import type { EventBatch } from '../../../src/server/watch/event-batch.ts';
 import {
   type Subscriber,
   type Watcher,
   WatchHub,
   type WatchListener,
   type WatchOptions,
-} from '../../../src/store/mvcc/watch.ts';
-import type { WatchRange } from '../../../src/store/mvcc/watcher-index.ts';
+} from '../../../src/server/watch/watch.ts';
+import type { WatchRange } from '../../../src/server/watch/watcher-index.ts';
 import { type HistoryEvent, WatchedStore } from './watched-store.ts';
 
 export class WatchedHub {

@@ -6,7 +6,7 @@ import type { Finding } from '../../../../src/errors.ts';
 import { event as eventMessage, type KeyValue } from '../../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { type EventOptions, type KeyEvent, listEvents } from '../../../../src/ops/inspect/kv/events.ts';
-import { readEvents } from '../../../../src/store/mvcc/events.ts';
+import { readEvents } from '../../../../src/server/watch/events.ts';
 import { unpacked } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';
 import { text } from '../../../store/database-builder.ts';

@@ -1,0 +1,213 @@
+/**
+ * A writable LevelDB, accessed through classic-level. After a failed write LevelDB rejects further writes, and it
+ * loses any data after a partial record. The database is therefore reopened before the next write.
+ */
+import { isSea } from 'node:sea';
+import type { ClassicLevel } from 'classic-level';
+import { listNames } from '../../bytes/directory.ts';
+import type { Disk } from '../../bytes/disk.ts';
+import { ioError } from '../../bytes/io-error.ts';
+import { Pacer } from '../../bytes/pacer.ts';
+import { stageDirectory } from '../../bytes/staging.ts';
+import { CorruptError, type Finding, RefusedError, ToolError, UnsupportedError } from '../../errors.ts';
+import { dropCutEdit, type LevelRow, LevelView } from '../../store/backend/level-files.ts';
+
+type Level = ClassicLevel<Uint8Array, Uint8Array>;
+/** A put of a LevelDB row, or a delete if there is no value. */
+export interface Operation {
+  key: Uint8Array;
+  value?: Uint8Array;
+}
+
+/** Size at which LevelDB's log becomes a table. A scan rereads up to this many bytes. */
+const WRITE_BUFFER_BYTES = 8 << 20;
+/** Size of a table. The largest database that etcd recommends, 8 GB, has 500 tables. */
+const TABLE_BYTES = 16 << 20;
+const CACHE_BYTES = 32 << 20;
+/** Number of rows written between checks of the pacer. */
+const PACED_ROWS = 256;
+const LAST_KEY = Uint8Array.of(0xff);
+
+/** Operating system errors, as they appear in LevelDB's messages. */
+const SYSTEM_ERRORS: ReadonlyArray<[text: RegExp, code: string]> = [
+  [/no space left on device/i, 'ENOSPC'],
+  [/disk quota exceeded/i, 'EDQUOT'],
+  [/read-only file system/i, 'EROFS'],
+  [/permission denied/i, 'EACCES'],
+  [/input\/output error/i, 'EIO'],
+];
+
+export class LevelDatabase {
+  readonly path: string;
+  readonly #disk: Disk;
+  readonly #level: Level;
+  #isBroken = false;
+  /**
+   * Names of the log files whose directory entries have been synced. This class syncs them, because LevelDB does not.
+   */
+  #logs = '';
+
+  private constructor(disk: Disk, path: string, level: Level) {
+    this.#disk = disk;
+    this.path = path;
+    this.#level = level;
+  }
+
+  /** Opens the database. Throws `CorruptError`, `lock.held`, or `level.unavailable` if classic-level is missing. */
+  static async open(disk: Disk, path: string): Promise<LevelDatabase> {
+    const newLevel = await levelMaker();
+    // The database must be opened in the same tick in which it is constructed. Otherwise classic-level opens it
+    // automatically, and creates it if it is missing.
+    const database = new LevelDatabase(disk, path, newLevel(path));
+    await database.#open();
+    return database;
+  }
+
+  /** Atomically creates a database with these rows. */
+  static async make(disk: Disk, path: string, rows: readonly LevelRow[]): Promise<void> {
+    const newLevel = await levelMaker();
+    const staged = stageDirectory(disk, path);
+    const level = newLevel(staged.temporary);
+    try {
+      await level.open({ createIfMissing: true });
+      await level.batch(
+        rows.map(({ key, value }) => ({ type: 'put', key, value })),
+        { sync: true },
+      );
+      await level.close();
+      staged.commit();
+    } catch (error) {
+      await level.close().catch(() => {});
+      staged.discard();
+      throw levelError(error, path);
+    }
+  }
+
+  /** Opens LevelDB. The caller has checked that the files are intact, except for a torn last write. */
+  async #open(): Promise<void> {
+    const open = (): Promise<void> => this.#level.open({ createIfMissing: false });
+    try {
+      // LevelDB already holds its lock when it reports corruption, so it is safe to repair a torn manifest here.
+      await open().catch((error: unknown) => {
+        if (!(levelError(error, this.path) instanceof CorruptError) || !dropCutEdit(this.#disk, this.path))
+          throw error;
+        return open();
+      });
+    } catch (error) {
+      throw levelError(error, this.path);
+    }
+    this.#isBroken = false;
+    this.#syncNames();
+  }
+
+  /** Whether the database is closed. Until the next write reopens it, lookups must read its files directly. */
+  get isClosed(): boolean {
+    return this.#level.status !== 'open';
+  }
+
+  /** Looks up a row. LevelDB verifies no checksum here, and may miss a row in a damaged table. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    try {
+      return this.#level.getSync(key);
+    } catch (error) {
+      throw levelError(error, this.path);
+    }
+  }
+
+  /** Writes the operations atomically and durably. A write that failed with `io.no-space` may be retried. */
+  async write(operations: Iterable<Operation>): Promise<void> {
+    // A chained batch is much faster than an array, whose operations classic-level inspects several times.
+    const batch = this.#level.batch();
+    const pacer = new Pacer();
+    let count = 0;
+    for (const { key, value } of operations) {
+      if (value) batch.put(key, value);
+      else batch.del(key);
+      if (++count % PACED_ROWS === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    }
+    try {
+      await batch.write({ sync: true });
+      this.#syncNames();
+    } catch (error) {
+      this.#isBroken = true;
+      throw levelError(error, this.path);
+    }
+  }
+
+  /**
+   * Reopens the database if the last write failed, and returns whether it was reopened. Must be called before each
+   * write. The files are checked before reopening, because LevelDB would drop damaged data silently and permanently.
+   */
+  async recover(): Promise<boolean> {
+    if (!this.#isBroken) return false;
+    await this.#level.close();
+    LevelView.open(this.path, { isAfterCut: true }).close();
+    await this.#open();
+    return true;
+  }
+
+  #syncNames(): void {
+    const logs = listNames(this.path)
+      .filter((name) => name.endsWith('.log'))
+      .join();
+    if (logs === this.#logs) return;
+    this.#disk.syncDirectory(this.path);
+    this.#logs = logs;
+  }
+
+  /**
+   * Checks all tables and then merges them. The check is needed because LevelDB verifies no checksums during a
+   * compaction, and would rewrite damaged blocks with valid checksums. LevelDB does not report a failed compaction; the
+   * next write fails instead.
+   */
+  async compact(): Promise<void> {
+    const view = LevelView.open(this.path);
+    try {
+      await view.directory.check(throwDamage, new Pacer());
+    } finally {
+      view.close();
+    }
+    await this.#level.compactRange(new Uint8Array(), LAST_KEY);
+  }
+
+  async close(): Promise<void> {
+    await this.#level.close();
+  }
+}
+
+async function levelMaker(): Promise<(path: string) => Level> {
+  const { ClassicLevel } = await import('classic-level').catch((error: unknown) => {
+    const [reason, hint] = isSea()
+      ? ['the etcdkit binary does not contain', 'use the npm package of etcdkit (docs/install.md)']
+      : ['is not installed', 'install it beside etcdkit: npm install classic-level'];
+    const message = `the level engine needs the package classic-level, which ${reason}`;
+    throw new UnsupportedError('level.unavailable', message, { hint, cause: error });
+  });
+  const options = {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+    writeBufferSize: WRITE_BUFFER_BYTES,
+    maxFileSize: TABLE_BYTES,
+    cacheSize: CACHE_BYTES,
+  };
+  return (path) => new ClassicLevel(path, options);
+}
+
+function throwDamage({ code, severity, message, where }: Finding): void {
+  if (severity !== 'note') throw new CorruptError(code, message, { where });
+}
+
+/** Converts an error of classic-level to a `ToolError`. */
+function levelError(error: unknown, path: string): ToolError {
+  if (error instanceof ToolError) return error;
+  const { code, cause = error } = error as { code?: string; cause?: unknown };
+  const inner = (cause as { code?: string }).code ?? code;
+  const { message } = cause as Error;
+  const options = { where: { file: path }, cause: error };
+  if (inner === 'LEVEL_LOCKED')
+    return new RefusedError('lock.held', `${path} is open in another process: ${message}`, options);
+  if (inner === 'LEVEL_CORRUPTION') return new CorruptError('level.damaged', `${path}: ${message}`, options);
+  const system = SYSTEM_ERRORS.find(([text]) => text.test(message));
+  if (system) return ioError({ code: system[1], message, cause: error }, { operation: 'write', path });
+  return new ToolError('io.failed', `${path}: ${message}`, options);
+}
