@@ -48,7 +48,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
     isClusterIdIgnored: flags['ignore-cluster-id'],
   };
   const { recover: recoverInputs } = await import('../../ops/recover.ts');
-  const { recoverEntry, recoverText } = await import('../print/recover.ts');
+  const { recoverEntry, recoverText } = await import('./recover-printer.ts');
   const report = await recoverInputs(operands, options, await call.context());
   if (formatOf(call) === 'simple') writeReport(recoverText(report, flags.lost));
   else print({ entries: [recoverEntry(report)] });

@@ -7,7 +7,7 @@ import { askedServer } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeData, writeError, writeReport } from '../../output.ts';
-import { bundleEntry, bundleText } from '../../print/bundle.ts';
+import { bundleEntry, bundleText } from './create-printer.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { VERSION } from '../../version.ts';

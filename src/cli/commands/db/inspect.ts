@@ -4,7 +4,7 @@ import type { Ending } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
-import { BucketTreePrinter, inspectedEntry } from '../../print/structure.ts';
+import { BucketTreePrinter, inspectedEntry } from './inspect-printer.ts';
 
 export const inspect = defineCommand({
   name: 'db inspect',

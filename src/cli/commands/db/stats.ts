@@ -4,7 +4,7 @@ import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { chooseRowPrinter } from '../../print/rows.ts';
-import { statsEntry, statsText } from '../../print/stats.ts';
+import { statsEntry, statsText } from './stats-printer.ts';
 
 export const stats = defineCommand({
   name: 'db stats',

@@ -6,7 +6,7 @@ import type { Flags } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
-import { openHistory } from '../../print/history.ts';
+import { openHistory } from './history-printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { readUntil } from '../../until.ts';
 

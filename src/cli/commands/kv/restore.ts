@@ -18,7 +18,7 @@ import {
   previewText,
   restoredKeysEntry,
   restoredKeysText,
-} from '../../print/restored-keys.ts';
+} from './restore-printer.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { readUntil } from '../../until.ts';
 

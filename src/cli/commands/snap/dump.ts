@@ -5,7 +5,7 @@ import { writeSoon } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { snapEntry, snapJson, snapLines } from '../../print/snap.ts';
+import { snapEntry, snapJson, snapLines } from './dump-printer.ts';
 
 export const dump = defineCommand({
   name: 'snap dump',

@@ -8,7 +8,7 @@ import { type Flags, flagText, invalidValue } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { restoreEntries, restoreJson, restoreText } from '../../print/restore.ts';
+import { restoreEntries, restoreJson, restoreText } from './restore-printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { readUntil } from '../../until.ts';

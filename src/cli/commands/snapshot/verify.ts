@@ -12,7 +12,7 @@ import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
 import { writeError, writeReport } from '../../output.ts';
-import { backupMetrics } from '../../print/backup-metrics.ts';
+import { backupMetrics } from './verify-metrics-printer.ts';
 import {
   backupCountLine,
   backupEntry,
@@ -20,7 +20,7 @@ import {
   backupSummaryJson,
   backupWarnings,
   tooOldText,
-} from '../../print/backup-summary.ts';
+} from './verify-summary-printer.ts';
 import { choosePrinter, type Format, formatOf } from '../../print/printer.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
 import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';

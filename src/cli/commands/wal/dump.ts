@@ -9,8 +9,8 @@ import { type Flags, flagText } from '../../flags.ts';
 import { writeSoon } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
-import { logEntryRow, logFootText, logHeadText, writeLogEntry } from '../../print/log-entries.ts';
-import { writeJsonRecord, writeRawRecord } from '../../print/log-records.ts';
+import { logEntryRow, logFootText, logHeadText, writeLogEntry } from './dump-printer.ts';
+import { writeJsonRecord, writeRawRecord } from '../../print/wal-records.ts';
 import { type Format, formatOf } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 

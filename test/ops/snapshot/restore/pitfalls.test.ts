@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { restoreText } from '../../../../src/cli/print/restore.ts';
+import { restoreText } from '../../../../src/cli/commands/snapshot/restore-printer.ts';
 import { role } from '../../../../src/format/proto/authpb.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import {

@@ -1,12 +1,12 @@
 /** Formats the preview and the report of `kv restore`. */
-import { plural } from '../../bytes/humanize.ts';
-import { showBytes } from '../../bytes/order.ts';
-import { pathArgument } from '../../bytes/shell.ts';
-import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../ops/cluster/restore-keys.ts';
-import type { KeyAction, KeysPreview } from '../../ops/cluster/restore-plan.ts';
-import { flagText } from '../flags.ts';
-import { labeledLine as line } from './maintenance.ts';
-import type { ReportEntry } from './report.ts';
+import { plural } from '../../../bytes/humanize.ts';
+import { showBytes } from '../../../bytes/order.ts';
+import { pathArgument } from '../../../bytes/shell.ts';
+import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../../ops/cluster/restore-keys.ts';
+import type { KeyAction, KeysPreview } from '../../../ops/cluster/restore-plan.ts';
+import { flagText } from '../../flags.ts';
+import { labeledLine as line } from '../../print/maintenance.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 type Options = Pick<RestoreKeysOptions, 'server' | 'guard' | 'record' | 'isDryRun'>;
 

@@ -1,9 +1,9 @@
 /** Formats the report of a backup saved from a data directory: applied, rejected and skipped WAL entries. */
-import { BASE_NAMES } from '../../state/member-replay.ts';
-import type { SaveReport } from '../../ops/snapshot/save.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import { labeledLine as line } from './maintenance.ts';
-import type { ReportEntry } from './report.ts';
+import { BASE_NAMES } from '../../../state/member-replay.ts';
+import type { SaveReport } from '../../../ops/snapshot/save.ts';
+import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { labeledLine as line } from '../../print/maintenance.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 /** Maximum number of rejected requests printed. The rest are only counted. */
 const SHOWN_REJECTIONS = 10;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { backupMetrics } from '../../../src/cli/print/backup-metrics.ts';
-import { type CheckedBackup, summarizeBackups } from '../../../src/ops/snapshot/backup-summary.ts';
-import { projectRoot } from '../../support/project.ts';
+import { backupMetrics } from '../../../../src/cli/commands/snapshot/verify-metrics-printer.ts';
+import { type CheckedBackup, summarizeBackups } from '../../../../src/ops/snapshot/backup-summary.ts';
+import { projectRoot } from '../../../support/project.ts';
 
 function backup(path: string, state: CheckedBackup['state'], revision: number): CheckedBackup {
   const file = { modifiedMs: revision * 1000, sizeBytes: 1, identity: path };

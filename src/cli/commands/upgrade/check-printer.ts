@@ -1,9 +1,9 @@
 /** Formats the report of `upgrade check`: obstacles, hints and a verdict. */
-import { countsAsDamage } from '../../check/outcome.ts';
-import type { UpgradeReport } from '../../ops/inspect/upgrade/check.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import type { ReportEntry, ReportValue } from './report.ts';
-import { findingLines, reportLine } from './verify.ts';
+import { countsAsDamage } from '../../../check/outcome.ts';
+import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
+import { humanizeBytes } from '../../../bytes/humanize.ts';
+import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import { findingLines, reportLine } from '../../print/verify.ts';
 
 function isReady({ findings }: UpgradeReport): boolean {
   return !findings.some(countsAsDamage);

@@ -2,17 +2,17 @@
  * Prints WAL entries byte for byte as etcd-dump-logs 3.6 does (etcd v3.6 tools/etcd-dump-logs/main.go). Large values
  * are written in chunks.
  */
-import { quote, encodeString } from '../../bytes/go-text.ts';
-import { latin1 } from '../../bytes/order.ts';
-import { formatId } from '../../format/ids.ts';
-import { encodeConfState } from '../../format/proto/member-json.ts';
-import { type PartSink, writeText } from '../../format/proto/prototext.ts';
-import { confChange } from '../../format/proto/raftpb.ts';
-import { internalRaftRequest } from '../../format/proto/rpcpb.ts';
-import type { V2Request } from '../../format/proto/v2pb.ts';
-import type { DumpedEntry, DumpHead } from '../../ops/inspect/wal/dump.ts';
-import type { EntryContent } from '../../ops/inspect/wal/entry.ts';
-import type { ReportEntry } from './report.ts';
+import { quote, encodeString } from '../../../bytes/go-text.ts';
+import { latin1 } from '../../../bytes/order.ts';
+import { formatId } from '../../../format/ids.ts';
+import { encodeConfState } from '../../../format/proto/member-json.ts';
+import { type PartSink, writeText } from '../../../format/proto/prototext.ts';
+import { confChange } from '../../../format/proto/raftpb.ts';
+import { internalRaftRequest } from '../../../format/proto/rpcpb.ts';
+import type { V2Request } from '../../../format/proto/v2pb.ts';
+import type { DumpedEntry, DumpHead } from '../../../ops/inspect/wal/dump.ts';
+import type { EntryContent } from '../../../ops/inspect/wal/entry.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 const TERM_WIDTH = 4;
 const INDEX_WIDTH = 10;

@@ -6,8 +6,8 @@ import { DOUBTS } from '../../recovery/losses.ts';
 import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
 import { describeBase } from '../../ops/recover-summary.ts';
 import { flagText } from '../flags.ts';
-import { labeledLine as line } from './maintenance.ts';
-import type { ReportEntry } from './report.ts';
+import { labeledLine as line } from '../print/maintenance.ts';
+import type { ReportEntry } from '../print/report.ts';
 
 /** Returns the text report. Its last line is the verdict and the next step. `lost` is the path of the full list. */
 export function recoverText(report: RecoverReport, lost: string | undefined): string {

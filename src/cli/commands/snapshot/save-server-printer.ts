@@ -1,7 +1,7 @@
 /** Formats the report of a backup fetched from a server. */
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import type { FetchReport } from '../../ops/snapshot/fetch.ts';
-import type { ReportEntry } from './report.ts';
+import { humanizeBytes } from '../../../bytes/humanize.ts';
+import type { FetchReport } from '../../../ops/snapshot/fetch.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 const LABEL_WIDTH = 11;
 

@@ -1,6 +1,6 @@
 /** Formats statistics as `bbolt stats` does (bbolt v1.5 cmd/bbolt/command/command_stats.go), and as entries. */
-import type { BucketStats } from '../../ops/inspect/db/stats.ts';
-import type { ReportEntry, Item } from './report.ts';
+import type { BucketStats } from '../../../ops/inspect/db/stats.ts';
+import type { ReportEntry, Item } from '../../print/report.ts';
 
 /** Computes a percentage as bbolt does: in float32, truncated. */
 function percent(part: number, whole: number): number {

@@ -1,9 +1,9 @@
 /** Streams the bucket tree as JSON, as `bbolt inspect` prints it. */
-import { pathOf } from '../../format/bolt/bucket-walk.ts';
-import type { InspectedBucket } from '../../ops/inspect/db/inspect.ts';
-import { writeSoon } from '../output.ts';
-import { encodeJson } from './json.ts';
-import type { ReportEntry } from './report.ts';
+import { pathOf } from '../../../format/bolt/bucket-walk.ts';
+import type { InspectedBucket } from '../../../ops/inspect/db/inspect.ts';
+import { writeSoon } from '../../output.ts';
+import { encodeJson } from '../../print/json.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 const INDENT = '    ';
 

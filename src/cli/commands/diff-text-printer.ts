@@ -5,9 +5,9 @@ import type { ComparedState, DiffReport, KeyDifference } from '../../ops/inspect
 import { CHANGES, type ChangeCounts, type GroupReport } from '../../ops/inspect/diff/group-counts.ts';
 import { writeSoon } from '../output.ts';
 import { terminalOf, type Terminal } from '../terminal.ts';
-import type { DiffForm } from './diff.ts';
-import { keyText } from './key-text.ts';
-import { COLOURS, leaseText, SIGNS, valueChangeText } from './value-changes.ts';
+import type { DiffForm } from './diff-printer.ts';
+import { keyText } from '../print/key-text.ts';
+import { COLOURS, leaseText, SIGNS, valueChangeText } from '../print/value-changes.ts';
 
 const INDENT = '    ';
 const GAP = '  ';

@@ -1,8 +1,8 @@
 /** Formats a summary of backups as text, JSON or table rows. */
-import { escapeControls } from '../../bytes/go-text.ts';
-import { humanizeBytes, plural } from '../../bytes/humanize.ts';
-import type { BackupSummary, CheckedBackup } from '../../ops/snapshot/backup-summary.ts';
-import type { ReportEntry } from './report.ts';
+import { escapeControls } from '../../../bytes/go-text.ts';
+import { humanizeBytes, plural } from '../../../bytes/humanize.ts';
+import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 

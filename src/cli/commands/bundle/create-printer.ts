@@ -1,9 +1,9 @@
 /** Formats the report of `bundle create`. */
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import { formatId } from '../../format/ids.ts';
-import type { CreateReport } from '../../ops/bundle/create.ts';
-import type { Manifest } from '../../ops/bundle/manifest.ts';
-import type { ReportEntry } from './report.ts';
+import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { formatId } from '../../../format/ids.ts';
+import type { CreateReport } from '../../../ops/bundle/create.ts';
+import type { Manifest } from '../../../ops/bundle/manifest.ts';
+import type { ReportEntry } from '../../print/report.ts';
 
 const LABEL_WIDTH = 11;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fetchEntry, fetchText } from '../../../src/cli/print/fetch.ts';
+import { fetchEntry, fetchText } from '../../../../src/cli/commands/snapshot/save-server-printer.ts';
 
 const REPORT = {
   endpoint: 'http://127.0.0.1:2379',

@@ -3,9 +3,9 @@ import { humanizeBytes, withCommas } from '../../bytes/humanize.ts';
 import type { SpaceReport } from '../../ops/inspect/du.ts';
 import type { SpacePart } from '../../ops/inspect/space/parts.ts';
 import { bytesOf, type SpaceRow, type SpaceSums } from '../../ops/inspect/space/rows.ts';
-import { type BarRow, printBars } from './bars.ts';
-import { keyText } from './key-text.ts';
-import type { ReportEntry, Item, ReportValue, Report } from './report.ts';
+import { type BarRow, printBars } from '../print/bars.ts';
+import { keyText } from '../print/key-text.ts';
+import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
 
 const LABEL_WIDTH = 10;
 

@@ -1,12 +1,12 @@
 /** Formats the report of `snapshot restore`. */
 import { join } from 'node:path';
-import { escapeControls } from '../../bytes/go-text.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import { formatId } from '../../format/ids.ts';
-import type { RestoreReport } from '../../ops/snapshot/restore.ts';
-import { describeOrigin } from '../../store/schema/origin.ts';
-import { labeledLine as line } from './maintenance.ts';
-import type { ReportEntry, ReportValue } from './report.ts';
+import { escapeControls } from '../../../bytes/go-text.ts';
+import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { formatId } from '../../../format/ids.ts';
+import type { RestoreReport } from '../../../ops/snapshot/restore.ts';
+import { describeOrigin } from '../../../store/schema/origin.ts';
+import { labeledLine as line } from '../../print/maintenance.ts';
+import type { ReportEntry, ReportValue } from '../../print/report.ts';
 
 /** Returns the text report. */
 export function restoreText(report: RestoreReport): string {

@@ -1,11 +1,11 @@
 /** Formats the report of `wal ls`: one row per segment, then the other files in the directory. */
-import { escapeControls } from '../../bytes/go-text.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
-import type { EntryKind } from '../../format/datadir.ts';
-import { formatId } from '../../format/ids.ts';
-import { type LogReport, type SegmentReport, WALS_MAX } from '../../ops/inspect/wal/ls.ts';
-import { entryValue } from './json.ts';
-import type { ReportEntry, ReportValue } from './report.ts';
+import { escapeControls } from '../../../bytes/go-text.ts';
+import { humanizeBytes } from '../../../bytes/humanize.ts';
+import type { EntryKind } from '../../../format/datadir.ts';
+import { formatId } from '../../../format/ids.ts';
+import { type LogReport, type SegmentReport, WALS_MAX } from '../../../ops/inspect/wal/ls.ts';
+import { entryValue } from '../../print/json.ts';
+import type { ReportEntry, ReportValue } from '../../print/report.ts';
 
 const OTHERS: Partial<Record<EntryKind, string>> = {
   'next-segment': 'the next segment, preallocated; left behind when etcd was killed',

@@ -6,10 +6,10 @@ import type { ComparedMember } from '../../ops/inspect/compare/member.ts';
 import type { DivergentKey } from '../../ops/inspect/compare/divergence.ts';
 import type { RecordChange } from '../../ops/inspect/compare/records.ts';
 import { placeText } from '../../ops/inspect/compare/ranking.ts';
-import { keyItems } from './key-items.ts';
-import { keyText } from './key-text.ts';
-import { entryValue } from './json.ts';
-import type { ReportEntry, Item, ReportValue, Report } from './report.ts';
+import { keyItems } from '../print/key-items.ts';
+import { keyText } from '../print/key-text.ts';
+import { entryValue } from '../print/json.ts';
+import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
 
 const LABEL_WIDTH = 10;
 /** Maximum number of divergent keys in the text report. */
