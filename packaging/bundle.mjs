@@ -6,7 +6,7 @@ import { join, posix, resolve } from 'node:path';
 import { build } from 'esbuild';
 
 export const WORKERS = {
-  'sha256-worker': 'dist/src/bytes/sha256-worker.js',
+  'sha256-worker': 'dist/src/bytes/hash/sha256-worker.js',
   'history-worker': 'dist/src/check/history-worker.js',
   'password-worker': 'dist/src/server/auth/password-worker.js',
 };

@@ -25,8 +25,8 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 
 /** Folders or files that may import each package. */
 const OWNERS: Record<string, string> = {
-  'crc-32/crc32c.js': 'bytes/crc32c.ts',
-  '@node-rs/crc32': 'bytes/crc32c.ts',
+  'crc-32/crc32c.js': 'bytes/hash/crc32c.ts',
+  '@node-rs/crc32': 'bytes/hash/crc32c.ts',
   yargs: 'cli/',
   'yargs-parser': 'cli/',
   pino: 'cli/',
@@ -221,8 +221,12 @@ test('every source file has a header comment', () => {
 
 test('no source file is unused', () => {
   const used = new Set(SOURCES.flatMap((file) => file.imports.map((specifier) => targetOf(file, specifier))));
-  const workers = ['bytes/sha256-worker.ts', 'check/history-worker.ts', 'server/auth/password-worker.ts'];
-  const entries = ['index.ts', 'cli/main.ts', ...workers, 'bytes/crc-32.d.ts'];
+  const workers = [
+    'bytes/hash/sha256-worker.ts',
+    'check/history-worker.ts',
+    'server/auth/password-worker.ts',
+  ];
+  const entries = ['index.ts', 'cli/main.ts', ...workers, 'bytes/hash/crc-32.d.ts'];
   assertNone(SOURCES.map(({ path }) => path).filter((path) => !used.has(path) && !entries.includes(path)));
 });
 

@@ -1,5 +1,5 @@
 /** Commands that hints and reports suggest: to report all damage, to show what is left, and to restore. */
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { CorruptError } from '../errors.ts';
 
 /** Returns a copy of the error with a hint that suggests running `snapshot verify` on `path`. */

@@ -6,7 +6,7 @@
  * 3. `rebuilt`: the rest of the state matches, if a small WAL holds all of it.
  * 4. `remaining`: etcd can apply the entries after the consistent index.
  */
-import type { Source } from '../bytes/source.ts';
+import type { Source } from '../bytes/disk/source.ts';
 import { CorruptError, type Finding, RefusedError, type ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { BackendView } from '../store/backend/backend.ts';

@@ -2,14 +2,14 @@
  * Walks a database once for the pages, content and schema layers. Visits every page in key order, passes the records of
  * bucket `key` to the history check, and collects the rows of the small buckets for the schema check.
  */
-import type { Pacer } from '../bytes/pacer.ts';
-import type { Source } from '../bytes/source.ts';
+import type { Source } from '../bytes/disk/source.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding, type FindingSink, findingOf } from '../errors.ts';
-import { CLAIM } from '../format/bolt/reachable-pages.ts';
 import type { BoltFile, Bucket } from '../format/bolt/file.ts';
 import { checkFreelist } from '../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
 import type { Page } from '../format/bolt/page.ts';
+import { CLAIM } from '../format/bolt/reachable-pages.ts';
 import type { Database } from '../store/database.ts';
 import { type CompactionMarks, readMarks } from '../store/mvcc/marks.ts';
 import type { RowHash } from '../store/rewrite.ts';

@@ -1,7 +1,7 @@
 /** Builds the advice that `verify` prints as its last line for a backup or a database. */
-import { pathArgument } from '../bytes/shell.ts';
-import type { Findings } from './report.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { restoreCommand } from './advice.ts';
+import type { Findings } from './report.ts';
 
 /** Returns the next step for the operator. A command is suggested only if it would accept the file. */
 export function fileAdvice(path: string, kind: 'backup' | 'database', findings: Findings): string {

@@ -1,8 +1,8 @@
 /** Detects problems that explain all findings in a file: converted line endings, truncation, or a wrong file type. */
 import { createHash } from 'node:crypto';
-import type { Pacer } from '../bytes/pacer.ts';
-import { pathArgument } from '../bytes/shell.ts';
-import { openFile, readAt, type Source } from '../bytes/source.ts';
+import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { PAGE_SIZE_MIN } from '../format/bolt/layout.ts';

@@ -1,8 +1,8 @@
 /** Checks the rows of bucket `lease`. The key is an 8-byte id, and the value is a leasepb.Lease with the same id. */
+import { ToolError } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
 import type { Page } from '../format/bolt/page.ts';
 import { lease } from '../format/proto/leasepb.ts';
-import { ToolError } from '../errors.ts';
 import { TTL_MAX } from '../store/apply/leases.ts';
 import type { LeaseIdSet } from '../store/schema/lease-ids.ts';
 

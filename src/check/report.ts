@@ -1,5 +1,5 @@
 /** The report of verify: findings by layer, an account of all bytes, and a verdict. */
-import type { Pacer } from '../bytes/pacer.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import type { Finding, FindingSink, Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { Version } from '../store/schema/buckets.ts';

@@ -1,15 +1,15 @@
 /** The schema layer of verify: required buckets, fields of `meta`, membership, alarms, users, versions. */
-import { decodeString } from '../bytes/go-text.ts';
+import { decodeString } from '../bytes/text/go-text.ts';
 import type { ErrorCode, FindingSink, Severity, Where } from '../errors.ts';
 import { role, user, type User } from '../format/proto/authpb.ts';
 import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
+import { nonUtf8Name } from '../member/upgrade.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import { BUCKETS, CLUSTER_VERSION, DOWNGRADE, META_FIELDS, VERSIONS } from '../store/schema/buckets.ts';
 import { isBeforeStorageVersion, parseVersion } from '../store/schema/migrate.ts';
 import { ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState, schemaVersionOf, isSemanticVersion } from '../store/schema/state.ts';
-import { nonUtf8Name } from '../member/upgrade.ts';
 import { isCanonical } from './canonical.ts';
 import type { DatabaseWalk } from './database.ts';
 

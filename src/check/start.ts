@@ -1,12 +1,12 @@
 /** Checks whether each etcd version could start from a directory. */
 import type { ErrorCode, Severity } from '../errors.ts';
+import { type MemberState, startIndex } from '../member/member-state.ts';
+import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
+import type { WalScan } from '../member/wal-scan.ts';
 import { compareVersions, knownVersion, type Version, VERSIONS } from '../store/schema/buckets.ts';
 import { parseVersion } from '../store/schema/migrate.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
-import { type MemberState, startIndex } from '../member/member-state.ts';
-import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
 import type { StartReport } from './report.ts';
-import type { WalScan } from '../member/wal-scan.ts';
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 

@@ -1,7 +1,7 @@
 /** Accounts for the files of a directory that no check reads. */
 import { dirname, join } from 'node:path';
-import { listNames } from '../bytes/directory.ts';
-import { entrySize, isRealDirectory } from '../bytes/files.ts';
+import { listNames } from '../bytes/disk/directory.ts';
+import { entrySize, isRealDirectory } from '../bytes/disk/files.ts';
 import type { Input } from '../member/paths.ts';
 import type { ByteLine } from './report.ts';
 

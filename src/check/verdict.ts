@@ -1,7 +1,7 @@
 /**
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { type Finding, findingOf, ToolError } from '../errors.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
 import { fileAdvice } from './file-advice.ts';

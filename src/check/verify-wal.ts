@@ -2,17 +2,17 @@
  * Verifies only the layer `log`, for a member's directory or a bare WAL directory. Reads only the small buckets of the
  * database, to compare them with the WAL.
  */
-import { Pacer } from '../bytes/pacer.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
+import { type LogInput, recogniseLog } from '../member/paths.ts';
 import { openDatabase } from '../store/database.ts';
 import { readSmallRows } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
-import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
-import { type LogInput, recogniseLog } from '../member/paths.ts';
-import { checkLog } from './wal.ts';
 import { Findings, type VerifyReport } from './report.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
+import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { VerifyOptions } from './verify.ts';
+import { checkLog } from './wal.ts';
 
 type LogOptions = Omit<VerifyOptions, 'layers' | 'isQuick'>;
 

@@ -2,12 +2,14 @@
  * `verify`: one read-only pass over a backup, database or directory that accounts for every byte and produces one
  * verdict. A file that changes during the pass is reported as neither good nor damaged.
  */
-import { compareBytes } from '../bytes/order.ts';
-import { Pacer, type ProgressSink } from '../bytes/pacer.ts';
+import { compareBytes } from '../bytes/memory/order.ts';
+import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
 import { type Finding, findingOf, ToolError } from '../errors.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
+import { type Input, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
 import { type Origin, originOf } from '../store/schema/origin.ts';
@@ -22,12 +24,10 @@ import {
   splitByLayer,
   walkDatabase,
 } from './database.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
-import { accountOthers, accountUnread } from './unread-files.ts';
-import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
-import { type Input, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type LevelCheck, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
+import { accountOthers, accountUnread } from './unread-files.ts';
+import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 
 export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */

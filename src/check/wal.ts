@@ -3,10 +3,10 @@
  * and database belong together.
  */
 import { join } from 'node:path';
-import { listNames } from '../bytes/directory.ts';
-import { entrySize, pathExists } from '../bytes/files.ts';
-import type { Pacer } from '../bytes/pacer.ts';
-import { openFile, readAt, type Source } from '../bytes/source.ts';
+import { listNames } from '../bytes/disk/directory.ts';
+import { entrySize, pathExists } from '../bytes/disk/files.ts';
+import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -22,15 +22,15 @@ import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { decodeV2Store, type DecodedV2Store } from '../format/snap/v2store.ts';
 import { listSegments, type LogReader } from '../format/wal/reader.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
+import { type LogInput, memberDatabaseOf } from '../member/paths.ts';
+import { missingCommitted, scanWal } from '../member/wal-reading.ts';
+import type { WalScan, NamedSnap } from '../member/wal-scan.ts';
 import { VERSIONS } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { checkPosition } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
-import { type LogInput, memberDatabaseOf } from '../member/paths.ts';
 import type { ByteLine, StartReport, VerifyReport } from './report.ts';
-import { missingCommitted, scanWal } from '../member/wal-reading.ts';
 import { judgeStart } from './start.ts';
-import type { WalScan, NamedSnap } from '../member/wal-scan.ts';
 
 export interface LogCheckOptions {
   input: LogInput;

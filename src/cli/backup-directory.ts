@@ -1,8 +1,8 @@
 /** The answer of a command that reads one backup to a directory of backups. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { listNames } from '../bytes/directory.ts';
-import { argument, pathArgument } from '../bytes/shell.ts';
+import { listNames } from '../bytes/disk/directory.ts';
+import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { isBackup, isMemberPart } from '../member/locate.ts';
 import type { CommandLine } from './argv.ts';

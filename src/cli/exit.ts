@@ -2,8 +2,8 @@
  * Defines exit codes and formats errors. Under --compat, etcdutl's codes apply: 4 for a bad output format, 128 for its
  * own argument errors, and 1 for other failures (etcd v3.6 `pkg/cobrautl/error.go`).
  */
-import { escapeControls } from '../bytes/go-text.ts';
-import { withFinalNames } from '../bytes/temporary-name.ts';
+import { withFinalNames } from '../bytes/disk/temporary-name.ts';
+import { escapeControls } from '../bytes/text/go-text.ts';
 import {
   CorruptError,
   describeWhere,

@@ -4,7 +4,7 @@
  * Two invariants hold across all commands. A flag that is boolean in one command is boolean in every command that has
  * it. A one-letter alias always stands for the same flag.
  */
-import { parseDuration } from '../bytes/duration.ts';
+import { parseDuration } from '../bytes/text/duration.ts';
 import { UsageError } from '../errors.ts';
 import type { OutputKind } from '../ops/output-name.ts';
 

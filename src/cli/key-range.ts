@@ -2,7 +2,7 @@
  * Converts operands and flags to a key range as etcdctl does. The result selects one key, a range, a prefix, or all
  * keys starting at a given key.
  */
-import { prefixEnd } from '../bytes/order.ts';
+import { prefixEnd } from '../bytes/memory/order.ts';
 import { UsageError } from '../errors.ts';
 import type { RangeRequest } from '../format/proto/rpcpb.ts';
 import { flagText } from './flags.ts';

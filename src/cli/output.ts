@@ -4,7 +4,7 @@
  * code. That does not apply to {@link writeData}.
  */
 import { writeSync } from 'node:fs';
-import { escapeControlsInLines } from '../bytes/go-text.ts';
+import { escapeControlsInLines } from '../bytes/text/go-text.ts';
 import { ToolError } from '../errors.ts';
 
 const STDOUT = 1;

@@ -2,8 +2,8 @@
  * Draws a progress line on the terminal: label, bar, bytes, rate and time left. The line appears after one second and
  * is cleared before any other output.
  */
-import type { ProgressSink } from '../bytes/pacer.ts';
-import { humanizeBytes } from '../bytes/humanize.ts';
+import { humanizeBytes } from '../bytes/text/humanize.ts';
+import type { ProgressSink } from '../bytes/work/pacer.ts';
 
 const APPEARS_AFTER_MS = 1000;
 const REDRAW_MS = 100;

@@ -5,8 +5,8 @@ import { type CommandLine, hasDebugFlag, readCommandLine, readCompletionRequest 
 import type { CommandCall, Command } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type Ending, endingOf, exitCodeOf } from './exit.ts';
 import { flagText, flagValues } from './flags.ts';
-import { endOutput, writeError, writeOut } from './output.ts';
 import type { NamedOutput } from './output-names.ts';
+import { endOutput, writeError, writeOut } from './output.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
 import { chooseStyle, COMPAT_VARIABLE, type Style, styleOf } from './style.ts';
 
@@ -104,7 +104,7 @@ async function runCommand(
   const start = async (): Promise<Ending | void> => {
     const [operand] = line.operands;
     if (command.isHashed && operand !== undefined)
-      (await import('../bytes/sha256.ts')).prepareSha256(operand);
+      (await import('../bytes/hash/sha256.ts')).prepareSha256(operand);
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);

@@ -1,6 +1,6 @@
 /** Reads the value of `--until`. */
-import type { Until } from '../state/until.ts';
 import { UsageError } from '../errors.ts';
+import type { Until } from '../state/until.ts';
 import { flagText } from './flags.ts';
 import { contradiction } from './key-range.ts';
 

@@ -1,9 +1,9 @@
 /** Defragments the members of a running cluster one at a time, so that at most one of them is blocked. */
-import type { Client } from './client.ts';
 import { ToolError } from '../errors.ts';
-import type { MemberMessage } from '../format/proto/cluster-service.ts';
 import { formatId } from '../format/ids.ts';
+import type { MemberMessage } from '../format/proto/cluster-service.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
+import type { Client } from './client.ts';
 
 /** Default time in which a member must serve reads again. */
 const RECOVERY_MS = 60_000;

@@ -4,7 +4,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { ioError } from '../bytes/io-error.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
 import { UsageError } from '../errors.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { Channel, type ChannelOptions, parseEndpoint } from './channel.ts';

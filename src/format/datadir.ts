@@ -4,8 +4,8 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
-import { ioError } from '../bytes/io-error.ts';
 import { parseSnapName } from './snap/file.ts';
 import { parseSegmentName } from './wal/name.ts';
 

@@ -1,7 +1,7 @@
 /** Recognizes a LevelDB by its CURRENT file, without loading the code that reads one. */
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ioError } from '../bytes/io-error.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
 
 const CURRENT = /^(MANIFEST-\d+)\n$/;
 /** Maximum size of a CURRENT file in bytes. A longer file cannot be just the name of a manifest. */

@@ -5,9 +5,9 @@
 import { copyFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ioError } from '../bytes/io-error.ts';
-import { isLockedByOther } from '../bytes/lock.ts';
-import { makeTemporaryDirectory } from '../bytes/temporary-directory.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
+import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
 import type { FindingSink } from '../errors.ts';
 import { type Database, hasChanged, openDatabase } from '../store/database.ts';
 

@@ -1,6 +1,6 @@
 /** The environment of an operation: logger, disk, cancellation and progress. All other inputs are passed as options. */
-import type { Disk } from '../bytes/disk.ts';
-import type { ProgressSink } from '../bytes/pacer.ts';
+import type { Disk } from '../bytes/disk/disk.ts';
+import type { ProgressSink } from '../bytes/work/pacer.ts';
 
 /** The subset of pino's logger interface that operations use. */
 export interface Log {

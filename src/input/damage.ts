@@ -1,5 +1,5 @@
 /** Rejects damaged archives for commands that need the whole input. */
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { CorruptError, type Finding } from '../errors.ts';
 
 /** Throws the most severe finding. Notes are ignored. */

@@ -1,9 +1,9 @@
 /** Checks that the temporary directory has enough free space to unpack an archive. */
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { humanizeBytes } from '../bytes/humanize.ts';
-import { FileSource, readAt } from '../bytes/source.ts';
-import { MORE_ROOM_HINT } from '../bytes/temporary-directory.ts';
+import { FileSource, readAt } from '../bytes/disk/source.ts';
+import { MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
+import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import { containerOfStart } from '../format/archive/container.ts';
 

@@ -6,13 +6,13 @@
  * through `finish`, `shown`, `showing` or `context`, which replace those paths with the path that the user gave.
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
-import { isLockedByOther } from '../bytes/lock.ts';
-import type { Base, BaseOptions } from '../state/base.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
-import { type Input, type LogInput, recognise, recogniseLog } from '../member/paths.ts';
+import { isLockedByOther } from '../bytes/disk/lock.ts';
 import type { InputKind, LevelCheck } from '../check/report.ts';
 import { type Finding, RefusedError } from '../errors.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
+import { type Input, type LogInput, recognise, recogniseLog } from '../member/paths.ts';
+import type { Base, BaseOptions } from '../state/base.ts';
 import { archiveOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';

@@ -4,8 +4,8 @@
  */
 import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { listNames, entryAt } from '../bytes/directory.ts';
-import { Pacer } from '../bytes/pacer.ts';
+import { listNames, entryAt } from '../bytes/disk/directory.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import type { LevelCheck } from '../check/report.ts';
 import type { Finding, FindingSink } from '../errors.ts';
 import { LevelView } from '../store/backend/level-files.ts';

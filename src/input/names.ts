@@ -1,6 +1,6 @@
 /** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
 import { join } from 'node:path';
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import type { Context } from './context.ts';
 
 export class DisplayNames {

@@ -1,8 +1,8 @@
 /** Unpacks the wanted parts of an archive and records them in `Contents`. */
-import { Pacer } from '../bytes/pacer.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import type { Part } from '../format/archive/reader.ts';
-import type { Context } from './context.ts';
 import type { Contents } from './contents.ts';
+import type { Context } from './context.ts';
 import { HEAD_SIZE } from './file-type.ts';
 import { PartFiles } from './part-files.ts';
 

@@ -1,7 +1,7 @@
 /** A temporary directory for one unpacked input. It is removed on every exit except SIGKILL. */
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { makeTemporaryDirectory } from '../bytes/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
 import { ToolError } from '../errors.ts';
 import { noRoom } from './free-space.ts';
 

@@ -1,6 +1,6 @@
 /** Unpacks an archive and copies a LevelDB into a temporary directory that belongs to one input. */
 import { join } from 'node:path';
-import { humanizeBytes } from '../bytes/humanize.ts';
+import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
 import { levelDatabaseOf } from '../member/locate.ts';
 import { archiveOf, type PackedPath } from './archive.ts';

@@ -4,16 +4,16 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path/posix';
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { CorruptError, type Finding, findingOf, ToolError, UsageError } from '../errors.ts';
-import { kindOfPath } from '../format/datadir.ts';
 import { readParts } from '../format/archive/reader.ts';
-import type { Context } from './context.ts';
+import { kindOfPath } from '../format/datadir.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
+import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
-import { PartWriter } from './part-writer.ts';
 import { assertRoom, sizeAtLeast } from './free-space.ts';
+import { PartWriter } from './part-writer.ts';
 
 /** Maximum number of databases listed in an error. */
 const SHOWN_CHOICES = 20;

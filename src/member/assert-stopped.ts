@@ -1,5 +1,5 @@
 /** Rejects the files of a running member. */
-import { isLockedByOther } from '../bytes/lock.ts';
+import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { RefusedError } from '../errors.ts';
 import { levelLockOf } from './locate.ts';
 

@@ -9,8 +9,8 @@ import { type ConfChange, confChange, ENTRY_TYPE } from '../format/proto/raftpb.
 import { requestName, requestOf } from '../format/proto/request.ts';
 import { ALARM_ACTION, type InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import type { V2Request } from '../format/proto/v2pb.ts';
-import type { LogEvent } from '../format/wal/reader.ts';
 import { quickPut } from '../format/wal/quick-put.ts';
+import type { LogEvent } from '../format/wal/reader.ts';
 
 /** An entry that concerns the cluster. */
 export type ClusterEvent = { index: number } & (

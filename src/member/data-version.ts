@@ -1,7 +1,7 @@
 /** Determines the etcd version of a member's data. */
-import type { EffectiveWal } from './effective-wal.ts';
 import { compareVersions, knownVersion, type Version } from '../store/schema/buckets.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+import type { EffectiveWal } from './effective-wal.ts';
 
 /**
  * Returns the newer of the database's schema version and cluster version. For a missing or new database, returns the

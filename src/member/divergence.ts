@@ -5,9 +5,9 @@
  * offline change, so no peer repeats it, and a raft snapshot later spreads or reverts it. The other changes of a fix
  * keep the invariant: an applied entry is committed, and the corrected member rows are raft's own membership.
  */
+import { compareMinor, type MinorVersion, parseVersion } from '../store/schema/migrate.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import { clusterOf } from './membership.ts';
-import { compareMinor, type MinorVersion, parseVersion } from '../store/schema/migrate.ts';
 import { isNewer } from './upgrade.ts';
 import { replayMembership } from './v2-membership.ts';
 

@@ -4,8 +4,8 @@
  * One pass builds a sparse index, after which any range of entries can be read in either direction.
  * Source: etcd v3.6 server/storage/wal/wal.go.
  */
-import type { Pacer } from '../bytes/pacer.ts';
-import { prefixOf } from '../bytes/source.ts';
+import { prefixOf } from '../bytes/disk/source.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
 import type { WalSnapshot } from '../format/proto/walpb.ts';
@@ -14,8 +14,8 @@ import { RECORD_TYPE } from '../format/wal/layout.ts';
 import { type LogEvent, LogReader, type Position, type Segment } from '../format/wal/reader.ts';
 import { SegmentReader } from '../format/wal/segment.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
-import { ClusterLog } from './cluster-log.ts';
 import { changedWhileRead } from '../store/database.ts';
+import { ClusterLog } from './cluster-log.ts';
 
 /** An entry and the position of its record. `data` is valid until the next entry is read. */
 export interface WalEntry extends CommittedEntry {

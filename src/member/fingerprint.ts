@@ -1,7 +1,7 @@
 /** Detects concurrent writes to a WAL by the names, inodes, sizes and modification times of a member's files. */
 import { type BigIntStats, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { listNames } from '../bytes/directory.ts';
+import { listNames } from '../bytes/disk/directory.ts';
 import { memberDatabaseOf } from './paths.ts';
 
 /** Directories of an input. They are undefined if the input is a single file, whose fingerprint never changes. */

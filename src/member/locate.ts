@@ -1,13 +1,13 @@
 /** Finds the database for a path: the path itself, or the database of a data directory or member directory. */
 import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { isFile, isThere, listNames } from '../bytes/directory.ts';
-import { ioError } from '../bytes/io-error.ts';
-import { pathArgument } from '../bytes/shell.ts';
-import { openFile, type Source } from '../bytes/source.ts';
+import { isFile, isThere, listNames } from '../bytes/disk/directory.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
+import { openFile, type Source } from '../bytes/disk/source.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
+import { ToolError } from '../errors.ts';
 import { hasMagic } from '../format/bolt/meta.ts';
 import { isLevelDirectory } from '../format/level-current.ts';
-import { ToolError } from '../errors.ts';
 import { engineAt } from '../store/backend/engine-name.ts';
 
 const PLACES = [join('member', 'snap', 'db'), join('snap', 'db')];

@@ -2,9 +2,9 @@
 import type { ConfState } from '../format/proto/raftpb.ts';
 import type { DecodedV2Store } from '../format/snap/v2store.ts';
 import type { SegmentName } from '../format/wal/name.ts';
-import type { ClusterLog } from './cluster-log.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import type { ClusterLog } from './cluster-log.ts';
 import { type SnapPoint, startOf } from './start.ts';
 
 /** A .snap file whose envelope decodes. */

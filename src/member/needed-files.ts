@@ -1,13 +1,13 @@
 /** Selects the snapshots and WAL segments that etcd reads when it starts from a member's database. */
 import { join } from 'node:path';
-import { listNames } from '../bytes/directory.ts';
-import type { Pacer } from '../bytes/pacer.ts';
-import { openFile } from '../bytes/source.ts';
+import { listNames } from '../bytes/disk/directory.ts';
+import { openFile } from '../bytes/disk/source.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding } from '../errors.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { LogReader, type Segment } from '../format/wal/reader.ts';
-import type { SnapPoint } from './start.ts';
 import type { LogRange } from '../ops/bundle/manifest.ts';
+import type { SnapPoint } from './start.ts';
 
 /** Summary of a WAL. */
 export interface LogFacts {

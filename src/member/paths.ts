@@ -1,13 +1,13 @@
 /** Determines the kind of input that a path names. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isThere, listNames } from '../bytes/directory.ts';
-import { ioError } from '../bytes/io-error.ts';
+import { isThere, listNames } from '../bytes/disk/directory.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
+import type { InputKind } from '../check/report.ts';
 import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { mistakenDirectory } from './locate.ts';
-import type { InputKind } from '../check/report.ts';
 
 export interface Input {
   kind: InputKind;

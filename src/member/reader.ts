@@ -1,23 +1,23 @@
 /** Reads the state that decides whether a server starts from a member: small buckets, .snap files and the WAL. */
 import { join } from 'node:path';
-import type { Pacer } from '../bytes/pacer.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
+import { SNAP_DIRECTORY } from '../format/datadir.ts';
+import { type Member } from '../format/proto/member-json.ts';
 import type { HardState } from '../format/proto/raftpb.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, type LogEnd, LogReader, type Segment } from '../format/wal/reader.ts';
-import { ClusterLog } from './cluster-log.ts';
+import { type Log, plainContext } from '../ops/context.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
 import type { Database } from '../store/database.ts';
-import type { MemberState } from './member-state.ts';
-import { clusterOf } from './membership.ts';
 import { readSmallRows } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import { ClusterLog } from './cluster-log.ts';
+import type { MemberState } from './member-state.ts';
+import { clusterOf } from './membership.ts';
+import { type Input } from './paths.ts';
 import { listSnapDir, readSnaps } from './snap-reader.ts';
 import { replayMembership } from './v2-membership.ts';
-import { type Log, plainContext } from '../ops/context.ts';
-import { type Input } from './paths.ts';
-import { type Member } from '../format/proto/member-json.ts';
-import { SNAP_DIRECTORY } from '../format/datadir.ts';
 
 /** Paths of a member's files. */
 export interface MigrationPaths {

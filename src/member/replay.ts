@@ -4,15 +4,15 @@
  * Entries are applied if they are known to be committed. If the member is the only voter, all entries are applied.
  * Source: etcd v3.6 server/etcdserver/bootstrap.go.
  */
-import type { Pacer } from '../bytes/pacer.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
 import { Applier, type ApplierOptions, type Outcome } from '../store/apply/applier.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
-import type { EffectiveWal, WalEntry } from './effective-wal.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
 import { KeyValues } from '../store/mvcc/key-values.ts';
 import type { Version } from '../store/schema/buckets.ts';
+import type { EffectiveWal, WalEntry } from './effective-wal.ts';
 
 /** Requests that never change the state. */
 const QUESTIONS: readonly Outcome['what'][] = [

@@ -1,8 +1,8 @@
 /** Encodes and writes raft snapshots in the format of a given etcd version. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Disk } from '../bytes/disk.ts';
-import { stageFile } from '../bytes/staging.ts';
+import type { Disk } from '../bytes/disk/disk.ts';
+import { stageFile } from '../bytes/disk/staging.ts';
 import type { Zeros } from '../format/proto/field.ts';
 import type { ConfState } from '../format/proto/raftpb.ts';
 import { encodeSnapFile, formatSnapName } from '../format/snap/file.ts';

@@ -1,8 +1,8 @@
 /** Lists and reads the raft snapshots of a member. */
 import { readdirSync } from 'node:fs';
-import { ioError } from '../bytes/io-error.ts';
-import { openFile } from '../bytes/source.ts';
-import type { WarningLog } from '../bytes/staging.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
+import { openFile } from '../bytes/disk/source.ts';
+import type { WarningLog } from '../bytes/disk/staging.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { readSnapFile } from '../format/snap/file.ts';
 import { type DecodedV2Store, decodeV2Store } from '../format/snap/v2store.ts';

@@ -4,19 +4,19 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { listNames } from '../bytes/directory.ts';
-import type { Pacer } from '../bytes/pacer.ts';
-import { openFile } from '../bytes/source.ts';
+import { listNames } from '../bytes/disk/directory.ts';
+import { openFile } from '../bytes/disk/source.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { chooseSegments } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
-import { openStoredRows } from '../store/backend/stored-rows.ts';
-import { EffectiveWal } from './effective-wal.ts';
-import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
-import { receivedName } from './start.ts';
 import type { Cut } from '../server/start/log-repair.ts';
 import type { MemberPaths } from '../server/start/member-options.ts';
+import { openStoredRows } from '../store/backend/stored-rows.ts';
+import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import { EffectiveWal } from './effective-wal.ts';
+import { receivedName } from './start.ts';
 
 /** A readable raft snapshot. */
 export interface FoundSnap {

@@ -5,17 +5,17 @@
  * This is the offline equivalent of what a server does when the cluster version is lowered (etcd v3.6
  * server/etcdserver/server.go).
  */
-import { ascending } from '../bytes/order.ts';
+import { ascending } from '../bytes/memory/order.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { encodeMember, type Member } from '../format/proto/member-json.ts';
 import { formatSnapName } from '../format/snap/file.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
-import type { MemberState, Snap } from './member-state.ts';
-import { clusterOf, describeDifferences, membershipDifferences } from './membership.ts';
 import type { Edits } from '../store/rewrite.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../store/schema/buckets.ts';
 import { type MinorVersion, setRow } from '../store/schema/migrate.ts';
+import type { MemberState, Snap } from './member-state.ts';
+import { clusterOf, describeDifferences, membershipDifferences } from './membership.ts';
 import type { SnapPoint } from './start.ts';
 import { clusterVersionFor } from './upgrade.ts';
 

@@ -11,12 +11,9 @@
  * api/membership/cluster.go.
  */
 import { isUtf8 } from 'node:buffer';
-import { encodeString, hasRawBytes, quote } from '../bytes/go-text.ts';
+import { encodeString, hasRawBytes, quote } from '../bytes/text/go-text.ts';
 import type { Severity } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
-import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
-import { type MemberState, type Snap, snapAt, startIndex } from './member-state.ts';
-import { clusterOf, describeDifferences, learnersOf, membershipDifferences } from './membership.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import {
   compareMinor,
@@ -27,6 +24,9 @@ import {
   parseVersion,
 } from '../store/schema/migrate.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
+import { type MemberState, type Snap, snapAt, startIndex } from './member-state.ts';
+import { clusterOf, describeDifferences, learnersOf, membershipDifferences } from './membership.ts';
 
 export type ObstacleKind =
   | 'start'

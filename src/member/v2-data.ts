@@ -1,6 +1,6 @@
 /** Finds the keys of the v2 API in a member. They lie in its raft snapshot and its WAL, and no backup holds them. */
 import { join } from 'node:path';
-import type { WarningLog } from '../bytes/staging.ts';
+import type { WarningLog } from '../bytes/disk/staging.ts';
 import { ToolError } from '../errors.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import type { ClusterLog } from './cluster-log.ts';

@@ -1,7 +1,7 @@
 /** Scans a WAL with all checks of its records, and selects the segments that can be applied. */
 import { basename } from 'node:path';
-import { isThere } from '../bytes/directory.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { isThere } from '../bytes/disk/directory.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding, type FindingSink } from '../errors.ts';
 import { SEGMENT_SIZE } from '../format/wal/layout.ts';
 import { listSegments, type LogEvent, type Segment } from '../format/wal/reader.ts';

@@ -2,7 +2,7 @@
  * Detects WAL records that decode, but that etcd never writes at their position. A record's checksum covers only its
  * data, so it protects neither the record type nor the first record of a segment, which has no data.
  */
-import { readAt } from '../bytes/source.ts';
+import { readAt } from '../bytes/disk/source.ts';
 import type { FindingSink } from '../errors.ts';
 import { REST } from '../format/proto/message.ts';
 import { record as recordMessage } from '../format/proto/walpb.ts';

@@ -1,5 +1,5 @@
 /** The procedure that takes a whole cluster to another etcd version offline. */
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { restoreCommand } from '../check/advice.ts';
 
 interface Rebuild {

@@ -1,5 +1,5 @@
 /** The default environment of an operation. */
-import { realDisk } from '../bytes/disk.ts';
+import { realDisk } from '../bytes/disk/disk.ts';
 import type { Context } from '../input/context.ts';
 
 export type { Context, Log } from '../input/context.ts';

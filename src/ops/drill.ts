@@ -4,17 +4,17 @@
  */
 import { copyFileSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { pathArgument } from '../bytes/shell.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { CorruptError, describeWhere, RefusedError, ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { openInput, type OpenedInput } from '../input/input.ts';
 import { openDatabase } from '../store/database.ts';
+import type { Context } from './context.ts';
 import { hashKV, hashOpened } from './inspect/hashkv.ts';
+import { defragment } from './maintenance/defrag.ts';
 import { restoreOpened } from './snapshot/restore.ts';
 import { verifyOpened, verifySnapshot } from './snapshot/verify.ts';
-import { defragment } from './maintenance/defrag.ts';
-import type { Context } from './context.ts';
 
 /** The three members that a drill restores. No server is started on these URLs. */
 export const DRILL_CLUSTER = [

@@ -5,9 +5,9 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { extentChunks } from '../bytes/chunks.ts';
-import { FileSource } from '../bytes/source.ts';
-import { type StagedFile, stageFile } from '../bytes/staging.ts';
+import { extentChunks } from '../bytes/disk/chunks.ts';
+import { FileSource } from '../bytes/disk/source.ts';
+import { type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { UsageError } from '../errors.ts';
 import type { Context } from './context.ts';
 import { assertOutputName, formOf } from './output-name.ts';

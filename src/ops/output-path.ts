@@ -1,7 +1,7 @@
 /** Checks the path of a target before a command writes to it. */
 import { dirname, resolve } from 'node:path';
-import { entryAt, isFile, listNames, nearestExisting } from '../bytes/directory.ts';
-import { identityOf } from '../bytes/open-file-holders.ts';
+import { entryAt, isFile, listNames, nearestExisting } from '../bytes/disk/directory.ts';
+import { identityOf } from '../bytes/disk/open-file-holders.ts';
 import { RefusedError, UsageError } from '../errors.ts';
 
 /** Throws `restore.target-exists` if the path exists, and `usage` if it is empty. */

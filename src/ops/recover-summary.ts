@@ -1,6 +1,6 @@
 /** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
-import { plural } from '../bytes/humanize.ts';
-import { pathArgument } from '../bytes/shell.ts';
+import { plural } from '../bytes/text/humanize.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
 import { DOUBTS } from '../recovery/losses.ts';
 import type { RecoverReport } from './recover.ts';

@@ -2,22 +2,22 @@
 import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { isFile, nearestExisting } from '../bytes/directory.ts';
-import { humanizeBytes } from '../bytes/humanize.ts';
-import { Pacer } from '../bytes/pacer.ts';
-import { startSha256 } from '../bytes/sha256.ts';
-import { commitAllNew, discard, freeSpace, type StagedFile, stageFile } from '../bytes/staging.ts';
+import { isFile, nearestExisting } from '../bytes/disk/directory.ts';
+import { commitAllNew, discard, freeSpace, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
+import { startSha256 } from '../bytes/hash/sha256.ts';
+import { humanizeBytes } from '../bytes/text/humanize.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import { RefusedError, UsageError } from '../errors.ts';
+import { openRemnant } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
+import { Remains } from '../recovery/inputs/inputs.ts';
+import type { AffectedKey, Doubt, Loss } from '../recovery/losses.ts';
+import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { outputTo, whileSyncing, writeTrailer } from '../store/new-file.ts';
 import { BOLT_DRY_RUN, boltOutput, rewrite, viewSource } from '../store/rewrite.ts';
 import type { Context } from './context.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { assertBackupUndamaged } from './verify-staged.ts';
-import type { AffectedKey, Doubt, Loss } from '../recovery/losses.ts';
-import { openRemnant } from '../input/damaged-input.ts';
-import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
-import { Remains } from '../recovery/inputs/inputs.ts';
 
 export interface RecoverOptions extends RecoveryOptions {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */

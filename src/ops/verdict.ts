@@ -1,8 +1,8 @@
 /** Report handling that `snapshot verify` and `wal verify` share. */
 import { resolve, sep } from 'node:path';
-import { isThere } from '../bytes/directory.ts';
-import { plural } from '../bytes/humanize.ts';
-import { pathArgument } from '../bytes/shell.ts';
+import { isThere } from '../bytes/disk/directory.ts';
+import { plural } from '../bytes/text/humanize.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { worstOutcome } from '../check/outcome.ts';
 import type { Layer, VerifyReport } from '../check/report.ts';
 import { unreadable } from '../check/verdict.ts';

@@ -1,8 +1,8 @@
 /** The full verification of a staged backup before its commit. */
-import { withFinalNames } from '../bytes/temporary-name.ts';
-import { CorruptError } from '../errors.ts';
+import { withFinalNames } from '../bytes/disk/temporary-name.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { verify } from '../check/verify.ts';
+import { CorruptError } from '../errors.ts';
 import { assertSameRows, type CopiedRows, RowHash } from '../store/rewrite.ts';
 import type { Context } from './context.ts';
 

@@ -1,23 +1,23 @@
 /** Lists the undamaged states to which a recovery can apply the WAL. A state is checked only when it is needed. */
-import { compareBytes } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { compareBytes } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
-import { type BaseKind, isContradiction } from '../state/base.ts';
 import { CorruptError, type Finding, type ToolError } from '../errors.ts';
+import { type BaseKind, isContradiction } from '../state/base.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
-import { encodeIndex } from '../store/schema/rows.ts';
 import type { Version } from '../store/schema/buckets.ts';
+import { encodeIndex } from '../store/schema/rows.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import type { SurvivingDatabase } from './inputs/database.ts';
-import type { Loss } from './losses.ts';
 import type { AppliedPoint, MergedWal, SurvivingWal } from './inputs/merged-wal.ts';
+import { landmarksOf, leadsTo } from './inputs/shared-history.ts';
+import type { Loss } from './losses.ts';
 import { ignoreDamage } from './pages/page-scan.ts';
 import { differentHistories } from './pages/record-set.ts';
-import { landmarksOf, leadsTo } from './inputs/shared-history.ts';
 import type { StateTree } from './pages/tree.ts';
 
 export type RecoveryBaseKind = BaseKind | 'backup' | 'salvaged records';

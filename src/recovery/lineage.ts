@@ -9,14 +9,9 @@
 import type { Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
-import type { Advanced } from './replay-to.ts';
 import { shareMember, type Survivors } from './bases.ts';
 import type { SurvivingDatabase } from './inputs/database.ts';
-import { comparePositions, type FoundRecord, readRecord } from './pages/found-record.ts';
-import type { Loss } from './losses.ts';
 import type { SurvivingWal } from './inputs/merged-wal.ts';
-import { scanRecords } from './pages/page-scan.ts';
-import type { Salvaged } from './salvage/salvage.ts';
 import {
   compareRevision,
   compareWals,
@@ -26,6 +21,11 @@ import {
   rowsAt,
   writeIn,
 } from './inputs/shared-history.ts';
+import type { Loss } from './losses.ts';
+import { comparePositions, type FoundRecord, readRecord } from './pages/found-record.ts';
+import { scanRecords } from './pages/page-scan.ts';
+import type { Advanced } from './replay-to.ts';
+import type { Salvaged } from './salvage/salvage.ts';
 
 type Result = Advanced & { salvaged?: Salvaged };
 

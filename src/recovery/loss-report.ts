@@ -1,23 +1,23 @@
 /** The account of a recovery: where its records come from, what is lost, and which keys are affected. */
-import { plural } from '../bytes/humanize.ts';
-import { latin1 } from '../bytes/order.ts';
+import { latin1 } from '../bytes/memory/order.ts';
+import { plural } from '../bytes/text/humanize.ts';
 import { checkAgreement } from '../check/agreement.ts';
 import { countWrites, flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
-import { schemaRows } from '../store/backend/stored-rows.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
+import { schemaRows } from '../store/backend/stored-rows.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 import { decodeSchema } from '../store/schema/state.ts';
-import { addedRecords, type Advanced } from './replay-to.ts';
 import type { Survivors } from './bases.ts';
 import type { SurvivingDatabase } from './inputs/database.ts';
-import { readRecord } from './pages/found-record.ts';
+import type { Remains } from './inputs/inputs.ts';
+import type { SurvivingWal } from './inputs/merged-wal.ts';
 import { checkLineage } from './lineage.ts';
 import type { AffectedKey, Doubt, Loss, SourceCount } from './losses.ts';
-import type { SurvivingWal } from './inputs/merged-wal.ts';
+import { readRecord } from './pages/found-record.ts';
 import { ignoreDamage } from './pages/page-scan.ts';
-import type { Remains } from './inputs/inputs.ts';
+import { addedRecords, type Advanced } from './replay-to.ts';
 import type { Salvaged } from './salvage/salvage.ts';
 
 export interface Account {

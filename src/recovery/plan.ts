@@ -2,18 +2,16 @@
  * Decides how to recover: which state is the base, which WAL entries follow, and what is lost. An undamaged base is
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
-import type { Pacer } from '../bytes/pacer.ts';
-import { resolveUntil, type Until } from '../state/until.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
-import type { BackendView } from '../store/backend/backend.ts';
-import { schemaRows } from '../store/backend/stored-rows.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
+import { resolveUntil, type Until } from '../state/until.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { schemaRows } from '../store/backend/stored-rows.ts';
 import { type Version } from '../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
 import { decodeSchema, schemaVersionOf } from '../store/schema/state.ts';
-import { type Account, accountFor, mayBeNewer } from './loss-report.ts';
-import { addedRecords, advance, type Advanced, type AdvanceJob, type Goal, isPastGoal } from './replay-to.ts';
 import {
   findForeignWal,
   type BaseCandidate,
@@ -22,12 +20,14 @@ import {
   type Survivors,
 } from './bases.ts';
 import type { SurvivingDatabase } from './inputs/database.ts';
-import type { Loss } from './losses.ts';
-import { MergedWal } from './inputs/merged-wal.ts';
-import { hasRejectedTxns } from './rejected-txns.ts';
 import type { Remains } from './inputs/inputs.ts';
-import { salvage, type Salvaged } from './salvage/salvage.ts';
+import { MergedWal } from './inputs/merged-wal.ts';
+import { type Account, accountFor, mayBeNewer } from './loss-report.ts';
+import type { Loss } from './losses.ts';
 import { byRecency } from './pages/tree.ts';
+import { hasRejectedTxns } from './rejected-txns.ts';
+import { addedRecords, advance, type Advanced, type AdvanceJob, type Goal, isPastGoal } from './replay-to.ts';
+import { salvage, type Salvaged } from './salvage/salvage.ts';
 
 export interface RecoveryOptions {
   /** The point at which to stop. By default everything is recovered. */

@@ -2,8 +2,8 @@
  * Decides the outcome of transactions that contain a failing read. A running etcd rejects them, but a replay by etcd
  * 3.6 or older applies their writes (`ReplayRules.dropsTxnReads`). The WAL does not record which of the two happened.
  */
-import { advance, type Advanced, type AdvanceJob } from './replay-to.ts';
 import type { Survivors } from './bases.ts';
+import { advance, type Advanced, type AdvanceJob } from './replay-to.ts';
 
 /** Returns whether the replay applied such transactions, although the revision of a later database excludes them. */
 export async function hasRejectedTxns(

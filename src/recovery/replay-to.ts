@@ -1,20 +1,20 @@
 /** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
-import { fromLatin1, latin1 } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
+import type { WalEntry } from '../member/effective-wal.ts';
+import { type Replay, replayEntries } from '../member/replay.ts';
 import { describeAmbiguous } from '../state/member-replay.ts';
 import { resolveUntil } from '../state/until.ts';
 import type { Applier } from '../store/apply/applier.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
-import type { WalEntry } from '../member/effective-wal.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { type IndexedRecords, indexRecords } from '../store/mvcc/index-records.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
-import { type Replay, replayEntries } from '../member/replay.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { RecoveryBase } from './bases.ts';
-import type { Loss } from './losses.ts';
 import type { AppliedPoint, MergedWal } from './inputs/merged-wal.ts';
+import type { Loss } from './losses.ts';
 import { replaceLostLeases } from './salvage/small-buckets.ts';
 
 /** The last revision and the last entry to include. `Infinity` means no limit. */

@@ -2,15 +2,15 @@
  * Server configuration: etcd's settings for one member. The CLI reads the values from flags, the environment and a
  * file. The checks follow etcd v3.6 server/embed/config.go `Validate`, in the same order and with the same messages.
  */
-import type { Disk } from '../bytes/disk.ts';
-import type { Until } from '../state/until.ts';
+import type { Disk } from '../bytes/disk/disk.ts';
 import { UsageError } from '../errors.ts';
 import { addressOf } from '../format/urls.ts';
-import { DEFAULT_LIMITS } from './transport/limits.ts';
+import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../member/cluster-plan.ts';
+import type { Until } from '../state/until.ts';
 import type { EngineName } from '../store/backend/engine-name.ts';
 import type { ServerLog } from './log.ts';
-import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../member/cluster-plan.ts';
 import { checkTlsInfo, NO_TLS, type TlsInfo } from './tls/tls-info.ts';
+import { DEFAULT_LIMITS } from './transport/limits.ts';
 
 /** etcd versions whose encodings and responses the server can emulate. */
 export const EMULATED_VERSIONS = ['3.5', '3.6', '3.7'] as const;

@@ -6,8 +6,8 @@
  * leases, so that pending keepalives are read first.
  */
 import type { LeaseCheckpointRequest } from '../format/proto/rpcpb.ts';
-import type { Signature } from '../store/apply/permissions.ts';
 import type { Leases } from '../store/apply/leases.ts';
+import type { Signature } from '../store/apply/permissions.ts';
 import type { Clock } from './clock.ts';
 import type { Core, Log } from './core.ts';
 import { Deadlines } from './deadlines.ts';

@@ -1,8 +1,8 @@
 /** Derives client resource limits from the configuration and the host's limits. */
-import { DEFAULT_LIMITS, type Limits } from './transport/limits.ts';
 import type { ServerConfig } from './config.ts';
 import type { ServerLog } from './log.ts';
 import { REQUEST_OVERHEAD } from './services.ts';
+import { DEFAULT_LIMITS, type Limits } from './transport/limits.ts';
 
 /** etcd's value for "no limit". */
 const UNLIMITED = 2 ** 32 - 1;

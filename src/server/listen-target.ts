@@ -1,8 +1,8 @@
 /** Converts configured URLs to listen addresses. */
 import { lstat, unlink } from 'node:fs/promises';
+import { addressOf } from '../format/urls.ts';
 import type { Listen } from './transport/port.ts';
 import type { SecureLayer } from './transport/secure.ts';
-import { addressOf } from '../format/urls.ts';
 
 /** An address in the form that Node's `listen` accepts. */
 export type ListenTarget = { host: string; port: number } | { path: string };

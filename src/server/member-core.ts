@@ -7,20 +7,20 @@ import type { ResponseHeader } from '../format/proto/kvpb.ts';
 import type { ConfChange } from '../format/proto/raftpb.ts';
 import { requestName } from '../format/proto/request.ts';
 import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
+import { zerosOf } from '../member/snap-file.ts';
 import type { Applier, CommittedEntry } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
 import type { KeyValues } from '../store/mvcc/key-values.ts';
-import { zerosOf } from '../member/snap-file.ts';
 import { BatchCommitter } from './commits.ts';
 import { Compactions } from './compactions.ts';
 import { accepted, type Applied, type Core, type Identity } from './core.ts';
 import type { ServerLog } from './log.ts';
+import type { Stats } from './monitor/stats.ts';
+import { Proposer } from './propose.ts';
+import { Snapshots } from './raft-log/snapshots.ts';
 import { raiseNoSpace } from './services/quota.ts';
 import type { OpenedMember } from './start/member-options.ts';
 import { raftSnapshotOf } from './start/membership.ts';
-import { Proposer } from './propose.ts';
-import { Snapshots } from './raft-log/snapshots.ts';
-import type { Stats } from './monitor/stats.ts';
 
 export interface MemberCoreOptions {
   log: ServerLog;

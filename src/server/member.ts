@@ -1,15 +1,15 @@
 /** Starts a member: opens its directory, creates the core and starts background tasks. */
-import { Pacer } from '../bytes/pacer.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import { AutoCompactor } from './auto-compactor.ts';
 import { requestTimeoutMs, type ServerConfig, type ServerContext, type Target } from './config.ts';
-import { planFirstMember } from './start/first-member.ts';
 import { shortestTtl } from './lessor.ts';
 import { MemberCore } from './member-core.ts';
-import { isWithinQuota } from './services/quota.ts';
-import type { ServerTarget } from './target.ts';
-import { openMember } from './start/start.ts';
 import type { Stats } from './monitor/stats.ts';
+import { isWithinQuota } from './services/quota.ts';
+import { planFirstMember } from './start/first-member.ts';
+import { openMember } from './start/start.ts';
+import type { ServerTarget } from './target.ts';
 
 interface MemberOptions {
   config: ServerConfig;

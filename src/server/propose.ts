@@ -6,12 +6,12 @@
 import type { MessageInit } from '../format/proto/field.ts';
 import { type ConfChange, confChange, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../format/proto/rpcpb.ts';
-import type { EntryInput } from './raft-log/frames.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
 import type { Applied } from './core.ts';
 import { isDiskFull } from './failures.ts';
 import { WriteStats } from './monitor/stats.ts';
+import type { EntryInput } from './raft-log/frames.ts';
 
 /** The part of the WAL that the proposer uses. */
 export interface EntryLog {

@@ -3,13 +3,6 @@
  * after a failure that makes it unsafe to continue.
  */
 import { addressOf } from '../format/urls.ts';
-import { type RpcServer, startRpcServer as startRpc } from './transport/http2-server.ts';
-import { deferred } from './transport/deferred.ts';
-import type { Limits } from './transport/limits.ts';
-import { MethodTable } from './transport/methods.ts';
-import type { Methods } from './transport/handler-types.ts';
-import type { SecureLayer } from './transport/secure.ts';
-import type { ServerStats } from './transport/stats.ts';
 import { STREAM_PATHS, UNARY_PATHS, WAITING_PATHS } from './api-paths.ts';
 import { bcryptCostOf } from './auth/bcrypt.ts';
 import { Passwords } from './auth/passwords.ts';
@@ -19,6 +12,10 @@ import { MONOTONIC_CLOCK } from './clock.ts';
 import type { RunningServer, ServerConfig, ServerContext, StartServer } from './config.ts';
 import { releaseOf } from './emulation.ts';
 import { Gateway } from './gateway/gateway.ts';
+import { limitsOf, METRICS_CONNECTIONS_MAX } from './limits.ts';
+import { listenPlaces, removeStaleSocket } from './listen-target.ts';
+import { startMember } from './member.ts';
+import { type HttpListener, listenHttp } from './monitor/http-listener.ts';
 import {
   http1Handler,
   type HttpHandler,
@@ -27,21 +24,24 @@ import {
   startingHandler,
   startingHttp1Handler,
 } from './monitor/http.ts';
-import { type HttpListener, listenHttp } from './monitor/http-listener.ts';
-import { limitsOf, METRICS_CONNECTIONS_MAX } from './limits.ts';
-import { listenPlaces, removeStaleSocket } from './listen-target.ts';
 import { CallStats, measured } from './monitor/measure.ts';
-import { startMember } from './member.ts';
 import { createMetrics } from './monitor/metrics.ts';
-import { openMountable, startMount } from './mount/mount.ts';
 import { readProcess } from './monitor/process-stats.ts';
-import type { ServerTarget } from './target.ts';
 import type { ServerView } from './monitor/server-view.ts';
-import { makeServices, type Services } from './services.ts';
 import { Stats } from './monitor/stats.ts';
 import { viewOf } from './monitor/view.ts';
+import { openMountable, startMount } from './mount/mount.ts';
+import { makeServices, type Services } from './services.ts';
+import type { ServerTarget } from './target.ts';
 import { type ClientTls, openClientTls } from './tls/client-tls.ts';
 import { listenHttps } from './tls/https-listener.ts';
+import { deferred } from './transport/deferred.ts';
+import type { Methods } from './transport/handler-types.ts';
+import { type RpcServer, startRpcServer as startRpc } from './transport/http2-server.ts';
+import type { Limits } from './transport/limits.ts';
+import { MethodTable } from './transport/methods.ts';
+import type { SecureLayer } from './transport/secure.ts';
+import type { ServerStats } from './transport/stats.ts';
 
 /** Version whose error format is used until the emulated version is known. */
 const UNKNOWN_VERSION = '3.6';

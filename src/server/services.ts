@@ -1,28 +1,28 @@
 /** Creates all services on top of one core, together with their shared state. */
 import { randomBytes } from 'node:crypto';
-import type { Methods } from './transport/handler-types.ts';
-import { WatchHub } from './watch/watch.ts';
 import type { Version } from '../store/schema/buckets.ts';
-import { MONOTONIC_CLOCK } from './clock.ts';
 import { Access } from './auth/access.ts';
 import { guarded } from './auth/guards.ts';
 import type { Passwords } from './auth/passwords.ts';
 import type { TokenProvider } from './auth/tokens.ts';
+import { MONOTONIC_CLOCK } from './clock.ts';
 import type { Core } from './core.ts';
-import { authService } from './services/auth.ts';
-import { KeyNotifier } from './services/key-notifier.ts';
 import { Lessor } from './lessor.ts';
-import { admit } from './services/quota.ts';
+import type { Stats } from './monitor/stats.ts';
+import { authService } from './services/auth.ts';
 import { clusterService } from './services/cluster.ts';
 import { electionService } from './services/election.ts';
 import { Health, healthService } from './services/health.ts';
+import { KeyNotifier } from './services/key-notifier.ts';
 import { kvService } from './services/kv.ts';
 import { leaseService } from './services/lease.ts';
 import { lockService } from './services/lock.ts';
 import { maintenanceService } from './services/maintenance.ts';
+import { admit } from './services/quota.ts';
 import { rangeStreamService } from './services/range-stream.ts';
 import { watchService } from './services/watch.ts';
-import type { Stats } from './monitor/stats.ts';
+import type { Methods } from './transport/handler-types.ts';
+import { WatchHub } from './watch/watch.ts';
 
 /** Authentication settings. */
 export interface AuthOptions {

@@ -3,15 +3,25 @@
  * undamaged and agrees with the WAL. Nothing is written.
  */
 import { join } from 'node:path';
-import { isThere, listNames } from '../bytes/directory.ts';
-import type { Pacer } from '../bytes/pacer.ts';
-import type { Source } from '../bytes/source.ts';
+import { isThere, listNames } from '../bytes/disk/directory.ts';
+import type { Source } from '../bytes/disk/source.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
+import { assertAgreement, foreignWal, throwDamage, viewForComparison } from '../check/agreement.ts';
+import { isForeignWal } from '../check/agreement/position.ts';
+import { walkDatabase } from '../check/database.ts';
+import { checkSchema } from '../check/schema.ts';
 import { CorruptError, type FindingSink, RefusedError, ToolError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { withOlderMeta } from '../format/bolt/meta.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { dataVersionOf } from '../member/data-version.ts';
+import type { EffectiveWal } from '../member/effective-wal.ts';
+import { fingerprintOf } from '../member/fingerprint.ts';
+import type { Input } from '../member/paths.ts';
+import { assertContinues } from '../member/replay.ts';
+import { receivedName } from '../member/start.ts';
+import { readUsableWal, type UsableWal } from '../member/wal-reading.ts';
 import {
   assertUnchanged,
   changedWhileRead,
@@ -19,19 +29,9 @@ import {
   databaseIn,
   openDatabase,
 } from '../store/database.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
-import { assertContinues } from '../member/replay.ts';
 import { readSmallRows } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
-import { receivedName } from '../member/start.ts';
-import { assertAgreement, foreignWal, throwDamage, viewForComparison } from '../check/agreement.ts';
-import { isForeignWal } from '../check/agreement/position.ts';
-import { walkDatabase } from '../check/database.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
-import type { Input } from '../member/paths.ts';
-import { readUsableWal, type UsableWal } from '../member/wal-reading.ts';
-import { checkSchema } from '../check/schema.ts';
 
 /** The candidates, in the order in which they are tried. A received database is a `.snap.db` file from the leader. */
 export type BaseKind = 'database' | 'older meta page' | 'received database' | 'empty database';

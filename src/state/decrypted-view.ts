@@ -1,6 +1,6 @@
 /** A view in which the values that a Kubernetes API server has encrypted are plaintext. */
 import { readFileSync } from 'node:fs';
-import { ioError } from '../bytes/io-error.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
 import { type FindingSink, UsageError } from '../errors.ts';
 import { Keyring } from '../format/kube/encryption.ts';
 import { decodeKubeHead } from '../format/kube/value.ts';

@@ -2,8 +2,8 @@
  * Finds when a key was deleted. For a Kubernetes object this is when its deletion was requested. The objects in a
  * namespace are deleted after that request, and before the key of the namespace.
  */
-import { latin1 } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { latin1 } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { membersOf } from '../format/kube/members.ts';
 import { decodeKubeValue } from '../format/kube/value.ts';
 import type { BackendView } from '../store/backend/backend.ts';

@@ -2,8 +2,8 @@
  * Maps a time to a revision. etcd stores no times, but Kubernetes objects do: nodes and controllers renew their leases
  * every few seconds, and `managedFields` holds the time of an object's last change.
  */
-import { latin1 } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { latin1 } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { itemsOf, membersOf } from '../format/kube/members.ts';
 import { decodeKubeValue } from '../format/kube/value.ts';
 import type { JsonObject, JsonValue } from '../format/proto/json-ids.ts';

@@ -2,15 +2,15 @@
  * A lenient view of a bbolt file: it reports damage and continues with the readable rows. Each row carries the file
  * offset of its value.
  */
-import { compareBytes } from '../bytes/order.ts';
-import type { Source } from '../bytes/source.ts';
+import type { Source } from '../bytes/disk/source.ts';
+import { compareBytes } from '../bytes/memory/order.ts';
 import { CorruptError, type Finding, findingOf, type FindingSink } from '../errors.ts';
 import type { KeyBounds } from '../format/bolt/check.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { RecordView } from '../store/mvcc/record.ts';
-import { STALE_KEYS } from '../store/mvcc/records.ts';
 import type { BackendView, Pair, ScanRange } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
+import { RecordView } from '../store/mvcc/record.ts';
+import { STALE_KEYS } from '../store/mvcc/records.ts';
 
 export class LenientView implements BackendView {
   readonly #source: Source;

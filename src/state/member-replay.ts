@@ -1,14 +1,14 @@
 /** Applies the WAL of a member to its base, in memory, and describes the result for the operator. */
-import { plural } from '../bytes/humanize.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { plural } from '../bytes/text/humanize.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
+import { countWrites } from '../check/agreement/writes.ts';
+import { dataVersionOf } from '../member/data-version.ts';
+import { type Replay, replayLog } from '../member/replay.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
-import { dataVersionOf } from '../member/data-version.ts';
-import { type Replay, replayLog } from '../member/replay.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { Base, BaseKind } from './base.ts';
-import { countWrites } from '../check/agreement/writes.ts';
 
 export interface MemberReplay extends Replay {
   base: BaseKind;

@@ -3,31 +3,31 @@
  * member, it includes entries that are only in the WAL. For a running member, it is the last committed transaction. The
  * input is never written or locked. Damage is reported, and the remaining data stays readable.
  */
-import { isThere } from '../bytes/directory.ts';
-import { Pacer } from '../bytes/pacer.ts';
-import type { Source } from '../bytes/source.ts';
+import { isThere } from '../bytes/disk/directory.ts';
+import type { Source } from '../bytes/disk/source.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { advised, withVerify } from '../check/advice.ts';
 import { throwDamage } from '../check/agreement.ts';
 import { checkSize } from '../check/database.ts';
-import { type Base, isDataError } from './base.ts';
-import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
-import type { Until } from './until.ts';
 import { CorruptError, type Finding, type FindingSink, findingOf, ToolError } from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { type Input, recognise } from '../member/paths.ts';
+import { openStillCopy } from '../input/consistent-copy.ts';
 import { openInput, type OpenedInput } from '../input/input.ts';
+import { type Input, recognise } from '../member/paths.ts';
+import type { Context } from '../ops/context.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { LenientView } from './lenient-view.ts';
-import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { assertUnchanged, type Database, openDatabase, startDigest } from '../store/database.ts';
+import { AtRevision } from '../store/mvcc/at-revision.ts';
+import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
-import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
-import { advised, withVerify } from '../check/advice.ts';
-import type { Context } from '../ops/context.ts';
-import { openStillCopy } from '../input/consistent-copy.ts';
+import { type Base, isDataError } from './base.ts';
+import { LenientView } from './lenient-view.ts';
+import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
+import type { Until } from './until.ts';
 
 export interface StateOptions {
   /** WAL directory, if it is outside the member directory. */

@@ -1,12 +1,12 @@
 /** Finds the revision that `--until` names. */
-import { showBytes } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { showBytes } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
-import type { BackendView } from '../store/backend/backend.ts';
 import { type EffectiveWal, type WalEntry } from '../member/effective-wal.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
 import { bracketTime, type DatedRevision } from './kube-clock.ts';
-import { indexOf } from '../store/schema/rows.ts';
 import { canFollow, findPins, type Pin } from './rebuild/anchors.ts';
 import { retrace } from './rebuild/records.ts';
 

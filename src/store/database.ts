@@ -1,11 +1,11 @@
 /** Opens a database or a backup for reading. The file is never written or locked. */
 import { fstatSync } from 'node:fs';
-import { startSha256, type PendingDigest } from '../bytes/sha256.ts';
-import { FileSource, readAt, type Source } from '../bytes/source.ts';
+import { FileSource, readAt, type Source } from '../bytes/disk/source.ts';
+import { startSha256, type PendingDigest } from '../bytes/hash/sha256.ts';
 import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
+import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { readMetas } from '../format/bolt/meta.ts';
-import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
 
 export interface Database<S extends Source = FileSource> {
   path: string;

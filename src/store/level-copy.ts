@@ -1,11 +1,10 @@
 /** LevelDB as the source or the target of a rewrite. */
-import { crc32c } from '../bytes/crc32c.ts';
-import { type Disk, realDisk } from '../bytes/disk.ts';
-import { latin1, showBytes } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
+import { type Disk, realDisk } from '../bytes/disk/disk.ts';
+import { crc32c } from '../bytes/hash/crc32c.ts';
+import { latin1, showBytes } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { type FindingSink, UnsupportedError } from '../errors.ts';
 import { Changes } from './backend/changes.ts';
-import { LARGE_BUCKETS } from './backend/row-counts.ts';
 import {
   bucketsOf,
   encodeBucket,
@@ -15,6 +14,7 @@ import {
   type LevelDirectory,
   LevelView,
 } from './backend/level-files.ts';
+import { LARGE_BUCKETS } from './backend/row-counts.ts';
 import { readBackMismatch } from './new-file.ts';
 import {
   type CopiedRows,

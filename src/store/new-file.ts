@@ -2,12 +2,12 @@
  * Fills a staged bbolt file, either by a rewrite or by a copy with edits, then syncs and verifies it. A file must be
  * verified before it is committed.
  */
-import type { Disk } from '../bytes/disk.ts';
-import { compareBytes } from '../bytes/order.ts';
-import type { Pacer } from '../bytes/pacer.ts';
-import { startSha256 } from '../bytes/sha256.ts';
-import { openFile, readAt, type Source } from '../bytes/source.ts';
-import { withFinalNames } from '../bytes/temporary-name.ts';
+import type { Disk } from '../bytes/disk/disk.ts';
+import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
+import { withFinalNames } from '../bytes/disk/temporary-name.ts';
+import { startSha256 } from '../bytes/hash/sha256.ts';
+import { compareBytes } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type ErrorCode } from '../errors.ts';
 import { type BulkOutput, type BulkResult } from '../format/bolt/bulk.ts';
 import { BoltFile } from '../format/bolt/file.ts';

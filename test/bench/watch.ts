@@ -2,10 +2,10 @@
  * Measures the watch hub and service without disk or network: `node dist/test/bench/watch.js`. Streams accept and
  * discard all events. Past revisions are generated on demand, which accounts for most of their cost.
  */
-import { OPEN_ACCESS } from '../server/open-access.ts';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { watchRequest } from '../../src/format/proto/watchpb.ts';
 import { watchService } from '../../src/server/services/watch.ts';
+import { OPEN_ACCESS } from '../server/open-access.ts';
 import { EndlessStore } from '../server/services/endless-store.ts';
 import { MemoryStream } from '../server/services/memory-stream.ts';
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Pacer } from '../../src/bytes/pacer.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import {
   accountDatabase,
   type DatabaseSinks,
@@ -9,7 +10,6 @@ import {
   walkDatabase,
 } from '../../src/check/database.ts';
 import type { Finding } from '../../src/errors.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { generateDatabase } from '../fuzz/generated-database.ts';
 import {

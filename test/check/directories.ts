@@ -16,17 +16,17 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { crc32c } from '../../src/bytes/crc32c.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { crc32c } from '../../src/bytes/hash/crc32c.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { realDisk } from '../../src/bytes/disk.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { encodeSnapFile, formatSnapName } from '../../src/format/snap/file.ts';
 import { encodeV2Store } from '../../src/format/snap/v2store.ts';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
-import { buildDatabase, type DatabaseSpec, MEMBER, metaRows, put, text } from '../store/database-builder.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
+import { buildDatabase, type DatabaseSpec, MEMBER, metaRows, put, text } from '../store/database-builder.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 

@@ -5,16 +5,16 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { argument } from '../../src/bytes/shell.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { argument } from '../../src/bytes/text/shell.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { CONNECTION_FLAGS } from '../../src/cli/shared-flags.ts';
+import { plainContext } from '../../src/ops/context.ts';
+import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { openChannel } from '../support/channel.ts';
 import { fixture } from '../support/fixtures.ts';
 import { type ProgramRun, ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
 import { put, serveAt } from '../support/served.ts';
-import { openChannel } from '../support/channel.ts';
 import { sendBackup, startSnapshotServer } from '../support/snapshot-server.ts';
 import { BIN } from './program.ts';
 

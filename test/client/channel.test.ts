@@ -5,10 +5,10 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { createServer as createTlsServer } from 'node:tls';
 import type { Channel } from '../../src/client/channel.ts';
 import { RpcError, STATUS, type Status } from '../../src/rpc/status.ts';
+import { serverUnderTest, text, type UnderTest, words } from '../server/transport/server-under-test.ts';
 import { selfSigned } from '../support/authority.ts';
 import { openChannel } from '../support/channel.ts';
 import { until } from '../support/wait.ts';
-import { serverUnderTest, text, type UnderTest, words } from '../server/transport/server-under-test.ts';
 
 const hasStatus =
   (status: Status, message?: string | RegExp) =>

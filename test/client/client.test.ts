@@ -6,9 +6,9 @@ import { Client } from '../../src/client/client.ts';
 import { decodeKeyValue, prefixRange } from '../../src/client/kv.ts';
 import { authenticateResponse } from '../../src/format/proto/auth-service.ts';
 import { snapshotResponse } from '../../src/format/proto/maintenance-service.ts';
-import type { UnaryHandler } from '../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { parseTimeout } from '../../src/rpc/timeout.ts';
+import type { UnaryHandler } from '../../src/server/transport/handler-types.ts';
 import { scratch } from '../support/scratch.ts';
 import { serveAt } from '../support/served.ts';
 import {

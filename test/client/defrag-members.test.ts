@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { defragMembers } from '../../src/client/defrag-members.ts';
 import { memberListResponse } from '../../src/format/proto/cluster-service.ts';
 import { statusResponse } from '../../src/format/proto/maintenance-service.ts';
-import { defragMembers } from '../../src/client/defrag-members.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { clientOf, DOWN, EMPTY, fakeMember, NO_LEADER } from './fake-members.ts';
 

@@ -5,9 +5,9 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import type { TestContext } from 'node:test';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { API, type MethodName } from '../../src/rpc/api.ts';
+import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import type { StreamHandler, UnaryHandler } from '../../src/server/transport/handler-types.ts';
 import { startRpcServer } from '../../src/server/transport/http2-server.ts';
-import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { NEVER_MS } from '../support/fake-time.ts';
 
 /** An endpoint that refuses connections. */

@@ -3,8 +3,8 @@ import { test, type TestContext } from 'node:test';
 import type { Channel } from '../../src/client/channel.ts';
 import { logIn } from '../../src/client/login.ts';
 import { authenticateRequest, authenticateResponse } from '../../src/format/proto/auth-service.ts';
-import type { UnaryHandler } from '../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import type { UnaryHandler } from '../../src/server/transport/handler-types.ts';
 import { openChannel } from '../support/channel.ts';
 import { startSnapshotServer } from '../support/snapshot-server.ts';
 

@@ -6,8 +6,8 @@ import { authenticateResponse } from '../../src/format/proto/auth-service.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import { event } from '../../src/format/proto/mvccpb.ts';
 import { watchRequest, type WatchResponse, watchResponse } from '../../src/format/proto/watchpb.ts';
-import type { Stream, StreamHandler } from '../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import type { Stream, StreamHandler } from '../../src/server/transport/handler-types.ts';
 import { clientOf, failWith, fakeMember, never, NO_LEADER } from './fake-members.ts';
 
 type Step = MessageInit<WatchResponse> | ((stream: Stream) => unknown);

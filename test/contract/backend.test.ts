@@ -6,14 +6,14 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { MemorySource, readAt } from '../../src/bytes/source.ts';
+import { MemorySource, readAt } from '../../src/bytes/disk/source.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
-import type { Backend, DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { BoltBackend, type BoltOptions } from '../../src/server/backend/bolt.ts';
+import { LevelBackend } from '../../src/server/backend/level.ts';
+import type { Backend, DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import type { LeafSource } from '../../src/store/backend/leaf-source.ts';
-import { LevelBackend } from '../../src/server/backend/level.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 import { hashDatabase } from '../../src/store/database-hash.ts';
 import { buildDatabase, text } from '../store/database-builder.ts';
@@ -24,10 +24,10 @@ import {
   copyOf,
   fileOfView,
 } from '../support/database-content.ts';
+import * as fc from '../support/fast-check.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { contentOfLevel } from '../support/level-content.ts';
 import { scratch } from '../support/scratch.ts';
-import * as fc from '../support/fast-check.ts';
 
 /** The last bucket is not one of etcd's, and exists only after its first put. */
 const BUCKETS = ['auth', 'key', 'lease', 'other'] as const;

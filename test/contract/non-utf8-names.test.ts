@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { decodeString, encodeString } from '../../src/bytes/go-text.ts';
+import { decodeString, encodeString } from '../../src/bytes/text/go-text.ts';
 import { verify } from '../../src/check/verify.ts';
 import { stringifyJson } from '../../src/format/proto/json-ids.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';

@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
-import { BoltView } from '../../src/store/backend/bolt-view.ts';
-import { Overlay } from '../../src/store/backend/overlay.ts';
 import { EffectiveWal } from '../../src/member/effective-wal.ts';
 import { replayLog } from '../../src/member/replay.ts';
+import { BoltView } from '../../src/store/backend/bolt-view.ts';
+import { Overlay } from '../../src/store/backend/overlay.ts';
 import { indexOf } from '../../src/store/schema/rows.ts';
 import { unpackSparsely } from '../check/directories.ts';
-import { readFixture } from '../support/fixtures.ts';
 import { text } from '../store/database-builder.ts';
+import { readFixture } from '../support/fixtures.ts';
 
 type HexRow = [key: string, value: string];
 

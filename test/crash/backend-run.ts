@@ -3,9 +3,9 @@
  * acknowledged commits.
  */
 import { join } from 'node:path';
-import type { Disk } from '../../src/bytes/disk.ts';
-import type { Backend, DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
+import type { Disk } from '../../src/bytes/disk/disk.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
+import type { Backend, DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { type Content, copyOf } from '../support/database-content.ts';
 import type { Random } from '../support/mutate.ts';
 

@@ -1,4 +1,4 @@
-/** Checks that every command that writes has a crash case. A command writes if its imports reach `bytes/staging.ts`. */
+/** Checks that every command that writes has a crash case. A command writes if its imports reach `bytes/disk/staging.ts`. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -9,7 +9,7 @@ import { CASES_BY_COMMAND } from './cases.ts';
 
 /** The compiled sources, which have no imports of types. */
 const SOURCE_DIR = fileURLToPath(new URL('../../src', import.meta.url));
-const STAGING = join(SOURCE_DIR, 'bytes/staging.js');
+const STAGING = join(SOURCE_DIR, 'bytes/disk/staging.js');
 /** The table of commands. Help and completion import it, but run none of the commands. */
 const COMMAND_TABLE = join(SOURCE_DIR, 'cli/commands.js');
 const RELATIVE_IMPORT = /\b(?:from |import ?\(?)['"](\.[^'"]+)['"]/g;

@@ -1,21 +1,22 @@
 /** The operations that write to disk, by command. `cases.test.ts` fails if a command that writes is missing. */
 import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Context } from '../../src/ops/context.ts';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
+import type { Context } from '../../src/ops/context.ts';
 import { mapPages } from '../../src/ops/inspect/db/map.ts';
 import { extractObjects } from '../../src/ops/inspect/k8s/extract.ts';
-import { recover } from '../../src/ops/recover.ts';
-import { writeMetricsFile } from '../../src/ops/snapshot/metrics-file.ts';
-import { fetchSnapshot } from '../../src/ops/snapshot/fetch.ts';
-import { restoreSnapshot, type RestoreOptions } from '../../src/ops/snapshot/restore.ts';
-import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { editDatabase } from '../../src/ops/maintenance/edit.ts';
+import { recover } from '../../src/ops/recover.ts';
+import { fetchSnapshot } from '../../src/ops/snapshot/fetch.ts';
+import { writeMetricsFile } from '../../src/ops/snapshot/metrics-file.ts';
+import { restoreSnapshot, type RestoreOptions } from '../../src/ops/snapshot/restore.ts';
+import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import type { Version } from '../../src/store/schema/buckets.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
+import { NEVER_MS } from '../support/fake-time.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { sendBackup, startSnapshotServer } from '../support/snapshot-server.ts';
@@ -33,7 +34,6 @@ import {
 } from './case.ts';
 import { MIGRATIONS } from './migrate-cases.ts';
 import type { Entry } from './tree.ts';
-import { NEVER_MS } from '../support/fake-time.ts';
 
 const PAGE_SIZE = 4096;
 

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
+import type { Disk } from '../../src/bytes/disk/disk.ts';
 import { RefusedError } from '../../src/errors.ts';
-import type { Disk } from '../../src/bytes/disk.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import type { Disk } from '../../src/bytes/disk.ts';
+import type { Disk } from '../../src/bytes/disk/disk.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';

@@ -3,8 +3,8 @@
  * commit in `ROOT.told`, and finally writes the content of every commit to `ROOT.json`.
  */
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { LevelBackend } from '../../src/server/backend/level.ts';
-import { realDisk } from '../../src/bytes/disk.ts';
 import { randomFor } from '../support/mutate.ts';
 import { type Acknowledged, drive } from './backend-run.ts';
 

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
-import { copyFixture } from '../support/member-copy.ts';
 import { ALLOCATING, type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
+import { copyFixture } from '../support/member-copy.ts';
 import { beginAll, openAt, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
 

@@ -1,7 +1,7 @@
 /** Runs `serve` on a disk that starts failing on SIGUSR2: `node serve-victim.js ILLNESS --flag=value…`. */
-import { serveWith } from '../../src/cli/serve/run-server.ts';
 import type { CommandCall } from '../../src/cli/command.ts';
 import { describeError, endingOf, endWith, exitCodeOf } from '../../src/cli/exit.ts';
+import { serveWith } from '../../src/cli/serve/run-server.ts';
 import { styleOf } from '../../src/cli/style.ts';
 import { startServer } from '../../src/server/server.ts';
 import { ailingDisk, ILLNESSES } from '../support/ailing-disk.ts';

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { compactionRequest } from '../../src/format/proto/rpcpb.ts';
+import { openChannel } from '../support/channel.ts';
 import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';
 import { openAt } from '../support/opened-member.ts';
@@ -19,7 +20,6 @@ import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { judgeWalImage } from './sector-cut.ts';
 import { Tally } from './tally.ts';
 import { plantTree, type Tree } from './tree.ts';
-import { openChannel } from '../support/channel.ts';
 
 const RUNS = 2;
 const ROUNDS = 60;

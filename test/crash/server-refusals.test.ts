@@ -8,13 +8,13 @@ import { Channel } from '../../src/client/channel.ts';
 import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { aimedEdit } from '../fuzz/edits.ts';
-import { startCommand } from './refusal.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { copyFixture, copyMember, editRows, endOf, treeOf } from '../support/member-copy.ts';
 import { damage, flipBit, type Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { assertSound, flagsAt, serveAt, serveInChild } from '../support/served.ts';
 import { SEED } from '../support/tier.ts';
+import { startCommand } from './refusal.ts';
 
 const FLIPS = 40;
 const EXIT = { damage: 3, refused: 4 };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterId, formatId, memberId, parseId } from '../../src/format/ids.ts';
-import { readFixture } from '../support/fixtures.ts';
 import * as fc from '../support/fast-check.ts';
+import { readFixture } from '../support/fixtures.ts';
 
 const URLS = [41101, 41102, 41103].map((port) => [`http://127.0.0.1:${port}`]);
 const SETS: [token: string, urls: string[][]][] = [

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';

@@ -12,14 +12,14 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import type { ErrorCode } from '../../src/errors.ts';
 import type { Verdict } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
+import type { ErrorCode } from '../../src/errors.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
+import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';

@@ -1,12 +1,12 @@
 /** Undamaged files that the fuzz tests mutate. */
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import type { Layer } from '../../src/check/report.ts';
 import { readFixture, unpacked, VERSIONS } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';
 import { type DatabaseMap, mapDatabase } from './database-map.ts';
 import { generateDatabase } from './generated-database.ts';
-import { readFileSync } from 'node:fs';
 
 export interface Base {
   name: string;

@@ -13,6 +13,8 @@ import { createBundle } from '../../src/ops/bundle/create.ts';
 import { decodeManifest, encodeManifest, MANIFEST_NAME } from '../../src/ops/bundle/manifest.ts';
 import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { plainContext } from '../../src/ops/context.ts';
+import { unpackSparsely } from '../check/directories.ts';
+import { SOUND_INPUTS } from '../check/sound-inputs.ts';
 import { partsOf, entriesOf, type Entry, saying, tarGz, untarGz } from '../support/bundles.ts';
 import { fixture, VERSIONS } from '../support/fixtures.ts';
 import {
@@ -27,8 +29,6 @@ import {
 } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { rounds, SEED } from '../support/tier.ts';
-import { unpackSparsely } from '../check/directories.ts';
-import { SOUND_INPUTS } from '../check/sound-inputs.ts';
 import { directoryBases } from './directories.ts';
 import { Histogram } from './histogram.ts';
 

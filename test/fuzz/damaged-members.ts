@@ -1,14 +1,15 @@
 /** Damaged data directories, each with the undamaged directory that it was made from. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { HEADER_SIZE, PAGE_BRANCH, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
 import { encodeMetaPage, type Meta, readMetas } from '../../src/format/bolt/meta.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
+import type { SnapPoint } from '../../src/member/start.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../src/store/schema/origin.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
-import type { SnapPoint } from '../../src/member/start.ts';
+import { filesIn, snapFile } from '../check/directories.ts';
 import { grant, put } from '../store/apply/state-machine.ts';
 import { deletion, text } from '../store/database-builder.ts';
 import { appendTo } from '../support/member-copy.ts';
@@ -16,7 +17,6 @@ import { damage, describeEdit, type Edit, flipBit, cut, Random, zeroUnit } from 
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
 import { compact, puts, runWorkload, WORKLOADS } from '../support/workloads.ts';
-import { filesIn, snapFile } from '../check/directories.ts';
 import { type DatabaseMap, mapDatabase } from './database-map.ts';
 import { directoryBases } from './directories.ts';
 import { editOf, metaEdit } from './edits.ts';

@@ -9,8 +9,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
+import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { unpacked } from '../support/fixtures.ts';

@@ -2,15 +2,15 @@
  * Generates databases that the fixtures do not cover: pages of 1, 16 and 64 KiB, deep trees, long overflow runs, a
  * stored freelist, and an unfinished compaction. The synthetic history follows etcd's rules.
  */
-import { lease as leaseMessage } from '../../src/format/proto/leasepb.ts';
-import { keyValue } from '../../src/format/proto/mvccpb.ts';
-import { role, user } from '../../src/format/proto/authpb.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
+import { role, user } from '../../src/format/proto/authpb.ts';
+import { lease as leaseMessage } from '../../src/format/proto/leasepb.ts';
+import { encodeMember } from '../../src/format/proto/member-json.ts';
+import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
-import { encodeMember } from '../../src/format/proto/member-json.ts';
 import type { Random } from '../support/mutate.ts';
 
 interface GeneratedOptions {

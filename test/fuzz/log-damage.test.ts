@@ -27,8 +27,8 @@ import { type DirectoryBase, directoryBases, type SegmentFile } from './director
 import { aimedEdit } from './edits.ts';
 import { Histogram } from './histogram.ts';
 import { type Column, judge, list, settle } from './judge.ts';
-import { type LogKind, logRegionAt } from './log-map.ts';
 import { aimedLogEdit } from './log-edits.ts';
+import { type LogKind, logRegionAt } from './log-map.ts';
 import { probe } from './probe.ts';
 import { Watchdog } from './watchdog.ts';
 

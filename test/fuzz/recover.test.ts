@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { latin1 } from '../../src/bytes/order.ts';
+import { latin1 } from '../../src/bytes/memory/order.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';

@@ -3,15 +3,15 @@
  * `ETCDKIT_SEED` repeats a run.
  */
 import assert from 'node:assert/strict';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { after, describe, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RpcError } from '../../src/rpc/status.ts';
 import { FakeCall } from '../server/fake-call.ts';
 import { KINDS, MemoryServices } from '../server/memory-services.ts';
 import { arbitraryMessage } from '../support/arbitrary-message.ts';
+import * as fc from '../support/fast-check.ts';
 import { type Random, randomFor } from '../support/mutate.ts';
 import { SEED } from '../support/tier.ts';
-import * as fc from '../support/fast-check.ts';
 
 const REQUESTS = 150;
 /** Bounds calls that would block forever. */

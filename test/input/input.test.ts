@@ -4,14 +4,14 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { join } from 'node:path';
 import { after, afterEach, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { realDisk } from '../../src/bytes/disk.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { type Finding, ToolError } from '../../src/errors.ts';
+import { assertPlain, openInput } from '../../src/input/input.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { readState } from '../../src/state/state.ts';
-import { assertPlain, openInput } from '../../src/input/input.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { readState } from '../../src/state/state.ts';
 import { tarEntry, TAR_END, tarOf } from '../support/archives.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { argument } from '../../src/bytes/shell.ts';
+import { argument } from '../../src/bytes/text/shell.ts';
 import { CorruptError } from '../../src/errors.ts';
 import { DisplayNames } from '../../src/input/names.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { Pacer } from '../../src/bytes/pacer.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { EffectiveWal } from '../../src/member/effective-wal.ts';

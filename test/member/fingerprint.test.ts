@@ -10,8 +10,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { LogInput } from '../../src/member/paths.ts';
 import { fingerprintOf } from '../../src/member/fingerprint.ts';
+import type { LogInput } from '../../src/member/paths.ts';
 import { scratch } from '../support/scratch.ts';
 
 function plant(t: Parameters<typeof scratch>[0]): { input: LogInput; wal: string; snap: string } {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { join } from 'node:path';
-import { openFile } from '../../src/bytes/source.ts';
+import { test } from 'node:test';
+import { openFile } from '../../src/bytes/disk/source.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
+import { walOwnerOf } from '../../src/member/identity.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { schemaRows } from '../../src/store/backend/stored-rows.ts';
-import { walOwnerOf } from '../../src/member/identity.ts';
 import { decodeSchema } from '../../src/store/schema/state.ts';
 import { fixture, memberDir, readFixture, VERSIONS } from '../support/fixtures.ts';
 

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { recognise, recogniseLog } from '../../src/member/paths.ts';
 import { databaseOf } from '../../src/member/locate.ts';
+import { recognise, recogniseLog } from '../../src/member/paths.ts';
 import { asNobody } from '../support/as-nobody.ts';
 import { scratch } from '../support/scratch.ts';
 

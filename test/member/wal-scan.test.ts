@@ -3,8 +3,6 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { readFixture } from '../support/fixtures.ts';
-import { scratch } from '../support/scratch.ts';
 import {
   assertLog,
   logFindings,
@@ -16,6 +14,8 @@ import {
   WITH_SNAP,
   writeSparsely,
 } from '../check/directories.ts';
+import { readFixture } from '../support/fixtures.ts';
+import { scratch } from '../support/scratch.ts';
 
 describe('a healthy directory', () => {
   const cases: Array<[what: string, spec: MemberSpec, starts: Array<string | RegExp>]> = [

@@ -13,9 +13,9 @@ import {
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { latin1 } from '../../src/bytes/order.ts';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { latin1 } from '../../src/bytes/memory/order.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { openInput } from '../../src/input/input.ts';
 import { plainContext } from '../../src/ops/context.ts';

@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { ioError } from '../../src/bytes/io-error.ts';
+import { ioError } from '../../src/bytes/disk/io-error.ts';
 import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';

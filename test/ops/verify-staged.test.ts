@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { assertBackupUndamaged } from '../../src/ops/verify-staged.ts';
 import { readBack } from '../../src/store/rewrite.ts';

@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { HANG_MS } from '../support/tier.ts';
 import {
   absence,
   cacheFolder,
@@ -18,7 +19,6 @@ import {
 } from './cache.ts';
 import type { Build } from './cache.ts';
 import { unpackDebian } from './debian.ts';
-import { HANG_MS } from '../support/tier.ts';
 
 const say = (text: string): void => void process.stderr.write(`[oracle] ${text}\n`);
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { closeSync, cpSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openFile } from '../../src/bytes/source.ts';
+import { openFile } from '../../src/bytes/disk/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { compareMembers, type CompareReport } from '../../src/ops/inspect/compare.ts';

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { cacheFolder, OracleError } from './cache.ts';
 import { HANG_MS } from '../support/tier.ts';
+import { cacheFolder, OracleError } from './cache.ts';
 
 function run(file: string, args: readonly string[], cwd: string): void {
   const { error, status, stderr } = spawnSync(file, args, { cwd, encoding: 'utf8', timeout: HANG_MS });

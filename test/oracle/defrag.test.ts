@@ -1,19 +1,19 @@
 // Runs `defrag` on directories of real servers. Each etcd version must start from the result and serve the same data,
 // the Go tools must accept it, and it must not be larger than etcdutl's result.
 import assert from 'node:assert/strict';
-import { copyFileSync, cpSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
+import { copyFileSync, cpSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../src/bytes/disk.ts';
-import { lockExclusive } from '../../src/bytes/lock.ts';
-import { identityOf, writersOf } from '../../src/bytes/open-file-holders.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { lockExclusive } from '../../src/bytes/disk/lock.ts';
+import { identityOf, writersOf } from '../../src/bytes/disk/open-file-holders.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
-import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment, type DefragOptions } from '../../src/ops/maintenance/defrag.ts';
+import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { invalidateAfter } from '../../src/store/backend/replaced-file.ts';
 import { memberDir } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';

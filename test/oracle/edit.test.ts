@@ -7,8 +7,8 @@ import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { compareMembers } from '../../src/ops/inspect/compare.ts';
-import type { EditChanges } from '../../src/ops/maintenance/edit-changes.ts';
 import { editDatabase, type EditReport } from '../../src/ops/maintenance/edit.ts';
+import type { EditChanges } from '../../src/ops/maintenance/edit/changes.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { scratch } from '../support/scratch.ts';
 import {

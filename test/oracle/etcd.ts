@@ -2,11 +2,11 @@
  * Entry point of the harness for real etcd 3.4 to 3.7, with the client helpers for a running server. `server.ts` starts
  * and stops servers, and `tools.ts` runs the command-line tools.
  */
+import { HANG_MS } from '../support/tier.ts';
 import { OracleError } from './cache.ts';
 import type { Version } from './cache.ts';
 import { etcdctl, runTool, succeeded } from './tools.ts';
 import type { ToolResult } from './tools.ts';
-import { HANG_MS } from '../support/tier.ts';
 
 export { OracleError, VERSIONS, BUILT_VERSIONS, skipReason } from './cache.ts';
 export type { Tool, Version } from './cache.ts';

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
+import { makeBenchDatabase } from './bench-database.ts';
 import {
   BUILT_VERSIONS,
   OracleError,
@@ -27,7 +28,6 @@ import {
   succeeded,
   untilHealthy,
 } from './etcd.ts';
-import { makeBenchDatabase } from './bench-database.ts';
 import type { EtcdServer, StartOptions, Version } from './etcd.ts';
 
 function scratch(t: TestContext): string {

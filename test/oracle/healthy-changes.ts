@@ -16,9 +16,9 @@ import {
   succeeded,
 } from './etcd.ts';
 import type { EtcdServer, StartOptions, Version } from './etcd.ts';
-import { STEADY } from './server.ts';
 import { endCluster, recipe, restoreSingle, serve, startQuick, untilStorageVersion } from './healthy.ts';
 import type { Kitchen, Recipe } from './healthy.ts';
+import { STEADY } from './server.ts';
 
 /**
  * Returns flags that allow immediate membership changes and make the leader compact its raft log early, so that a new

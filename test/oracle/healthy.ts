@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { openDatabase } from '../../src/store/database.ts';
 import { readMarks } from '../../src/store/mvcc/marks.ts';
+import { until } from '../support/wait.ts';
 import {
   ask,
   compactPhysically,
@@ -26,7 +27,6 @@ import {
   VERSIONS,
 } from './etcd.ts';
 import type { EtcdServer, Ports, StartOptions, Version } from './etcd.ts';
-import { until } from '../support/wait.ts';
 
 /** One healthy database or directory. */
 export interface Sample {

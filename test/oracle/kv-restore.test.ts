@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { prefixEnd } from '../../src/bytes/order.ts';
+import { prefixEnd } from '../../src/bytes/memory/order.ts';
 import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
 import {

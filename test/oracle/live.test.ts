@@ -7,8 +7,8 @@ import { Agent, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../support/project.ts';
 import { INSPECT_CASES } from '../support/inspect-commands.ts';
+import { projectRoot } from '../support/project.ts';
 import { type EtcdServer, skipReason, startEtcd } from './etcd.ts';
 
 const PAIRS = 40;

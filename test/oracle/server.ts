@@ -10,10 +10,10 @@ import { get as getSecurely } from 'node:https';
 import { createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
+import { HANG_MS } from '../support/tier.ts';
 import { program, OracleError } from './cache.ts';
 import type { Version } from './cache.ts';
 import { toolEnvironment } from './tools.ts';
-import { HANG_MS } from '../support/tier.ts';
 
 const LOG_SIZE_MAX = 4 << 20;
 

@@ -5,9 +5,9 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
+import { HANG_MS } from '../support/tier.ts';
 import { program, OracleError } from './cache.ts';
 import type { Build, Tool, Version } from './cache.ts';
-import { HANG_MS } from '../support/tier.ts';
 
 /** Result of a tool. If a signal ended it, `code` is 128 plus the signal number, as in a shell. */
 export interface ToolResult {

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Finding } from '../../src/errors.ts';
+import { plainContext } from '../../src/ops/context.ts';
 import {
   checkUpgrade,
   type UpgradeCheckOptions,
   type UpgradeReport,
 } from '../../src/ops/inspect/upgrade/check.ts';
-import { plainContext } from '../../src/ops/context.ts';
 import { ask, type EtcdServer, etcdctl, OracleError, type StartOptions, startEtcd } from './etcd.ts';
 
 export type Target = UpgradeCheckOptions['to'] & ('3.5' | '3.6' | '3.7');

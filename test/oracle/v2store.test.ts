@@ -5,11 +5,11 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { realDisk } from '../../src/bytes/disk.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
-import { parseTarget } from '../../src/ops/maintenance/migrate-plan.ts';
+import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
 import { checkV2Store, type V2StoreReport } from '../../src/ops/maintenance/v2store.ts';
 import {
   ask,

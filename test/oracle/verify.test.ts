@@ -6,18 +6,18 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, truncateSync, w
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { openBase } from '../../src/state/base.ts';
-import { recognise } from '../../src/member/paths.ts';
-import { verify } from '../../src/check/verify.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import type { StartReport } from '../../src/check/report.ts';
+import { verify } from '../../src/check/verify.ts';
+import { recognise } from '../../src/member/paths.ts';
+import { openBase } from '../../src/state/base.ts';
 import { scratch } from '../support/scratch.ts';
 import { OracleError, VERSIONS, ask, runLoad, skipReason } from './etcd.ts';
 import type { EtcdServer, Version } from './etcd.ts';
+import { CHANGE_RECIPES } from './healthy-changes.ts';
 import { HISTORY_RECIPES } from './healthy-histories.ts';
 import { SINGLE_RECIPES, databaseIn, serve, startQuick } from './healthy.ts';
 import type { Sample } from './healthy.ts';
-import { CHANGE_RECIPES } from './healthy-changes.ts';
 
 const DIRECTORIES_MIN = 100;
 const PAIRS_MIN = 12;

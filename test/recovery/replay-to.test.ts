@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { realDisk } from '../../src/bytes/disk.ts';
-import type { Until } from '../../src/state/until.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { readState } from '../../src/state/state.ts';
 import { recover } from '../../src/ops/recover.ts';
+import { readState } from '../../src/state/state.ts';
+import type { Until } from '../../src/state/until.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { SimulatedMember } from '../support/simulated-member.ts';

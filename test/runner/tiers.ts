@@ -17,7 +17,7 @@ export const FOLDER_AREAS = ['fuzz', 'crash', 'hostile', 'oracle', 'release'];
 
 /** Files that the gate adds to `npm test`: the slow unit files, and a part of each folder area. */
 export const GATE = [
-  'bytes/sha256',
+  'bytes/hash/sha256',
   'check/agreement',
   'state/base',
   'check/file-advice',
@@ -87,9 +87,9 @@ export const GATE = [
   'ops/maintenance/convert',
   'ops/maintenance/defrag',
   'ops/maintenance/edit',
-  'ops/maintenance/level-rebuild',
+  'ops/maintenance/rewrite/level-rebuild',
   'ops/maintenance/migrate',
-  'ops/maintenance/migrate-plan',
+  'ops/maintenance/migrate/plan',
   'ops/maintenance/v2store',
   'recovery/replay-to',
   'recovery/bases',
@@ -147,7 +147,7 @@ export const GATE = [
 
 /** The longest jobs of each tier. They start first, so that a run does not end with one busy core. */
 export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
-  fast: ['rpc/*', 'server/tls/*', 'store/mvcc/*', 'format/bolt/*', 'server/services/*'],
+  fast: ['server/transport/*', 'server/tls/*', 'store/mvcc/*', 'format/bolt/*', 'server/services/*'],
   gate: [
     ...within('oracle', 'disasters migrate api restore defrag take-over edit'),
     'cli/golden',
@@ -155,7 +155,7 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
     ...within('fuzz', 'bundle-verdicts recover advice'),
     ...[
       'check/*',
-      'rpc/*',
+      'server/transport/*',
       'contract/inspect',
       'ops/maintenance/*',
       'package/*',

@@ -1,11 +1,11 @@
 /** Checks that the path tables match the services. */
-import { OPEN_AUTH } from './open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STREAM_PATHS, UNARY_PATHS } from '../../src/server/api-paths.ts';
-import { makeServices } from '../../src/server/services.ts';
 import { Stats } from '../../src/server/monitor/stats.ts';
+import { makeServices } from '../../src/server/services.ts';
 import { MemoryCore } from './memory-core.ts';
+import { OPEN_AUTH } from './open-access.ts';
 
 test('lists exactly the paths of the served methods', () => {
   const { methods } = makeServices(new MemoryCore(), {

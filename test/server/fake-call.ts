@@ -1,8 +1,8 @@
 /** Calls service methods without a transport and decodes their responses. */
 import assert from 'node:assert/strict';
 import type { MessageInit, Message } from '../../src/format/proto/field.ts';
-import type { Methods, Stream } from '../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
+import type { Methods, Stream } from '../../src/server/transport/handler-types.ts';
 
 /** Credentials that a client presents. */
 interface Shown {

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import type { InternalRaftRequest } from '../../src/format/proto/rpcpb.ts';
-import { type LeaseTable, Lessor, type LessorOptions, shortestTtl } from '../../src/server/lessor.ts';
 import { STATUS } from '../../src/rpc/status.ts';
+import { type LeaseTable, Lessor, type LessorOptions, shortestTtl } from '../../src/server/lessor.ts';
 import { FakeClock } from './fake-clock.ts';
 
 type Request = MessageInit<InternalRaftRequest>;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_LIMITS } from '../../src/server/transport/limits.ts';
 import { defaultConfig } from '../../src/server/config.ts';
 import { limitsOf } from '../../src/server/limits.ts';
+import { DEFAULT_LIMITS } from '../../src/server/transport/limits.ts';
 import { keptLog } from './monitor/healthy-view.ts';
 
 test('derives the default limits from the default configuration', () => {

@@ -1,16 +1,16 @@
 /** A core without WAL or disk. Proposals are applied asynchronously to rows in memory. */
-import { MemorySource } from '../../src/bytes/source.ts';
-import { ENTRY_TYPE, type ConfChange, confChange } from '../../src/format/proto/raftpb.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import type { ResponseHeader } from '../../src/format/proto/kvpb.ts';
 import { encodeMember, type Member } from '../../src/format/proto/member-json.ts';
+import { ENTRY_TYPE, type ConfChange, confChange } from '../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
+import { FileView } from '../../src/server/backend/views.ts';
 import type { Applied, Core, Identity, Log } from '../../src/server/core.ts';
 import { readOnlyError, rpcErrorOf } from '../../src/server/rpc-errors.ts';
 import { Applier } from '../../src/store/apply/applier.ts';
 import type { DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
-import { FileView } from '../../src/server/backend/views.ts';
 import { KeyValues } from '../../src/store/mvcc/key-values.ts';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { buildDatabase, MEMBER, metaRows } from '../store/database-builder.ts';

@@ -1,5 +1,4 @@
 /** All services except KV and Watch on one in-memory core, with the message types of their methods. */
-import { OPEN_ACCESS } from './open-access.ts';
 import * as cluster from '../../src/format/proto/cluster-service.ts';
 import * as contest from '../../src/format/proto/concurrency-services.ts';
 import type { Message } from '../../src/format/proto/field.ts';
@@ -7,17 +6,18 @@ import { hashKvRequest } from '../../src/format/proto/kvpb.ts';
 import * as lease from '../../src/format/proto/lease-service.ts';
 import * as maintenance from '../../src/format/proto/maintenance-service.ts';
 import { alarmRequest, leaseGrantRequest, leaseRevokeRequest } from '../../src/format/proto/rpcpb.ts';
-import type { Methods } from '../../src/server/transport/handler-types.ts';
-import { KeyNotifier } from '../../src/server/services/key-notifier.ts';
 import { Lessor } from '../../src/server/lessor.ts';
 import { clusterService } from '../../src/server/services/cluster.ts';
 import { electionService } from '../../src/server/services/election.ts';
+import { KeyNotifier } from '../../src/server/services/key-notifier.ts';
 import { leaseService } from '../../src/server/services/lease.ts';
 import { lockService } from '../../src/server/services/lock.ts';
 import { maintenanceService } from '../../src/server/services/maintenance.ts';
+import type { Methods } from '../../src/server/transport/handler-types.ts';
 import type { Version } from '../../src/store/schema/buckets.ts';
 import { FakeClock } from './fake-clock.ts';
 import { MemoryCore } from './memory-core.ts';
+import { OPEN_ACCESS } from './open-access.ts';
 
 interface Kind {
   request: Message<unknown>;

@@ -1,8 +1,8 @@
 /** Access objects for tests in which authentication is always disabled. */
 import { AccessStats } from '../../src/server/auth/access-stats.ts';
 import { Access } from '../../src/server/auth/access.ts';
-import type { AuthOptions } from '../../src/server/services.ts';
 import type { TokenProvider } from '../../src/server/auth/tokens.ts';
+import type { AuthOptions } from '../../src/server/services.ts';
 import { Users } from '../../src/store/apply/users.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 

@@ -4,10 +4,10 @@ import { mock, test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import { ENTRY_TYPE, type HardState } from '../../src/format/proto/raftpb.ts';
 import { requestOf } from '../../src/format/proto/request.ts';
-import type { EntryInput } from '../../src/server/raft-log/frames.ts';
-import { Proposer, type ProposerOptions } from '../../src/server/propose.ts';
 import { type RpcError, STATUS } from '../../src/rpc/status.ts';
 import { WriteStats } from '../../src/server/monitor/stats.ts';
+import { Proposer, type ProposerOptions } from '../../src/server/propose.ts';
+import type { EntryInput } from '../../src/server/raft-log/frames.ts';
 
 /** A WAL whose syncs are completed by the test. */
 class SlowLog {

@@ -11,19 +11,20 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
 import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
+import { receivedName } from '../../src/member/start.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { type SaveReport, saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
-import { receivedName } from '../../src/member/start.ts';
+import { snapFile, unchangedTree } from '../check/directories.ts';
 import { runProgram } from '../cli/program.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { MEMBER } from '../store/database-builder.ts';
@@ -33,7 +34,6 @@ import { scratch } from '../support/scratch.ts';
 import { flagsAt, serveAt } from '../support/served.ts';
 import { contentOf, databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
-import { snapFile, unchangedTree } from '../check/directories.ts';
 
 const PAGE_SIZE = 4096;
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ProgramRuns } from '../support/program-runs.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
+import { ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
 
 const SECRET = Buffer.from('fixture-only-32-byte-aescbc-key!').toString('base64');

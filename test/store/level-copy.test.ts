@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import type { Finding } from '../../src/errors.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';

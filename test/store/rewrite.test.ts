@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { crc32c } from '../../src/bytes/crc32c.ts';
-import { Pacer } from '../../src/bytes/pacer.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { crc32c } from '../../src/bytes/hash/crc32c.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { CorruptError, UnsupportedError } from '../../src/errors.ts';
 import type { BoltFile } from '../../src/format/bolt/file.ts';
 import type { Page } from '../../src/format/bolt/page.ts';
@@ -16,10 +16,10 @@ import {
   type RewriteResult,
 } from '../../src/store/rewrite.ts';
 import { boltFile, latin1, readBolt } from '../support/bolt-spec.ts';
+import * as fc from '../support/fast-check.ts';
 import { readFixture, unpacked, VERSIONS } from '../support/fixtures.ts';
 import { rewriteDatabase } from '../support/rewrite-database.ts';
 import { buildDatabase, openBytes, text } from './database-builder.ts';
-import * as fc from '../support/fast-check.ts';
 
 const pacer = new Pacer();
 

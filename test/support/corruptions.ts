@@ -3,8 +3,8 @@
  * original file, leaves 4 and 5 are the first two children of branch 48, and the freelist is page 50.
  */
 import { gunzipSync } from 'node:zlib';
-import { readFixture } from './fixtures.ts';
 import { bytesAt, u16At, u32At, u64At } from './damage.ts';
+import { readFixture } from './fixtures.ts';
 import { damage } from './mutate.ts';
 
 type Patch = ReturnType<typeof u16At>;

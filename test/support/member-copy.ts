@@ -12,8 +12,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join, relative } from 'node:path';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
-import { realDisk } from '../../src/bytes/disk.ts';
 import { listSegments, type LogEnd, LogReader } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { memberDir } from './fixtures.ts';

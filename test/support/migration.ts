@@ -1,13 +1,13 @@
 /** Runs `migrate` on a data directory and inspects the result. */
 import { join } from 'node:path';
-import { Pacer } from '../../src/bytes/pacer.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
+import type { MemberState } from '../../src/member/member-state.ts';
+import { type MemberLog, type MigrationPaths, readMember } from '../../src/member/reader.ts';
+import { obstaclesTo } from '../../src/member/upgrade.ts';
 import { type Log, plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
-import { type MemberLog, type MigrationPaths, readMember } from '../../src/member/reader.ts';
-import { parseTarget } from '../../src/ops/maintenance/migrate-plan.ts';
-import type { MemberState } from '../../src/member/member-state.ts';
-import { obstaclesTo } from '../../src/member/upgrade.ts';
+import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
 
 export const databaseOf = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
 

@@ -1,9 +1,9 @@
 /** Opens members and writes to them as the server does: append to the WAL, sync, apply. */
-import { realDisk } from '../../src/bytes/disk.ts';
-import { Pacer } from '../../src/bytes/pacer.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { clusterId, memberId } from '../../src/format/ids.ts';
-import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
+import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import type { InternalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import type { EntryInput } from '../../src/server/raft-log/frames.ts';
 import type { OpenedMember, OpenMemberOptions } from '../../src/server/start/member-options.ts';

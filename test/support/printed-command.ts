@@ -1,7 +1,7 @@
 /** Runs the commands that the program prints as advice. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { argument } from '../../src/bytes/shell.ts';
+import { argument } from '../../src/bytes/text/shell.ts';
 import { BIN } from '../cli/program.ts';
 
 /** Runs the command after the last colon of `advice` in a shell, and checks its exit code. Returns its output. */

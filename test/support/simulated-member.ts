@@ -1,9 +1,9 @@
 /** A member without a server: it applies requests to a real database file and writes the matching WAL. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { realDisk } from '../../src/bytes/disk.ts';
-import { latin1 } from '../../src/bytes/order.ts';
-import { MemorySource } from '../../src/bytes/source.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { latin1 } from '../../src/bytes/memory/order.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import { encodeMember, type Member } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
@@ -11,9 +11,9 @@ import { type InternalRaftRequest, internalRaftRequest } from '../../src/format/
 import { formatSnapName } from '../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
+import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { Applier, type CommittedEntry } from '../../src/store/apply/applier.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
-import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { KeyValues } from '../../src/store/mvcc/key-values.ts';
 import { snapFile } from '../check/directories.ts';
 import { MEMBER, text } from '../store/database-builder.ts';

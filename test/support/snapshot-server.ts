@@ -1,7 +1,7 @@
 /** A server that streams a backup, or any other data that a test supplies. */
 import { snapshotResponse } from '../../src/format/proto/maintenance-service.ts';
-import { type RpcServer, startRpcServer } from '../../src/server/transport/http2-server.ts';
 import type { Methods, Stream } from '../../src/server/transport/handler-types.ts';
+import { type RpcServer, startRpcServer } from '../../src/server/transport/http2-server.ts';
 
 export const BLOB_SIZE = 8192;
 

@@ -10,7 +10,7 @@
  * At an entry that does not match, further alignments branch off that assume a difference. Differences add to the cost
  * and matches reduce it. The cheapest alignment wins, so one changed byte yields one difference.
  */
-import type { Pacer } from '../../bytes/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntryRange } from '../../member/effective-wal.ts';
 import type { RevisionReader } from './revisions.ts';

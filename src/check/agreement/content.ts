@@ -1,6 +1,6 @@
 /** Compares key, value and lease of every revision above the last compaction with the entry that wrote it. */
-import { plural } from '../../bytes/humanize.ts';
-import { showBytes } from '../../bytes/order.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
 import type { ErrorCode, Finding } from '../../errors.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

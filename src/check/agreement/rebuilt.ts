@@ -2,16 +2,16 @@
  * Compares the database with a state that is rebuilt from a complete WAL. The rebuilt state covers data that the
  * comparison by revision misses: live keys below the last compaction, and the set of leases, users and roles.
  */
-import { latin1, showBytes } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
+import { latin1, showBytes } from '../../bytes/memory/order.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
+import { replayLog } from '../../member/replay.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { KeyValues, type Stored } from '../../store/mvcc/key-values.ts';
-import { replayLog } from '../../member/replay.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 

@@ -3,12 +3,12 @@ import { CorruptError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { decodeMemberChange } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import { entriesToApply } from '../../member/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
-import { entriesToApply } from '../../member/replay.ts';
 import type { Subject } from './subject.ts';
 import { v3RequestOf, writeOf } from './writes.ts';
 

@@ -1,8 +1,8 @@
 /** The input that all parts of the comparison share. */
-import type { Pacer } from '../../bytes/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 
 /** A database and the WAL of the same directory. */

@@ -2,7 +2,8 @@
  * Decides from a request alone which records it can produce. An entry that changes keys produces exactly one revision,
  * with one record per change in the order of its operations. Source: etcd v3.6 server/storage/mvcc/kvstore_txn.go.
  */
-import { compareBytes, compareRuns } from '../../bytes/order.ts';
+import { compareBytes, compareRuns } from '../../bytes/memory/order.ts';
+import { CorruptError } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
 import type {
@@ -15,7 +16,6 @@ import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import { rangeOf } from '../../store/mvcc/key-values.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
-import { CorruptError } from '../../errors.ts';
 
 /** The keys of a lease are not in the request, so a revocation is treated as a delete of any keys. */
 const REVOCATION: RequestOp = {

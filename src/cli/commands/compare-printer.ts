@@ -2,13 +2,13 @@
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
 import type { Conflict } from '../../ops/inspect/compare/conflicts.ts';
-import type { ComparedMember } from '../../ops/inspect/compare/member.ts';
 import type { DivergentKey } from '../../ops/inspect/compare/divergence.ts';
-import type { RecordChange } from '../../ops/inspect/compare/records.ts';
+import type { ComparedMember } from '../../ops/inspect/compare/member.ts';
 import { placeText } from '../../ops/inspect/compare/ranking.ts';
+import type { RecordChange } from '../../ops/inspect/compare/records.ts';
+import { entryValue } from '../print/json.ts';
 import { keyItems } from '../print/key-items.ts';
 import { keyText } from '../print/key-text.ts';
-import { entryValue } from '../print/json.ts';
 import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
 
 const LABEL_WIDTH = 10;

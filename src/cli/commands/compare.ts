@@ -4,8 +4,8 @@ import type { CompareReport } from '../../ops/inspect/compare.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Ending } from '../exit.ts';
 import { writeReport } from '../output.ts';
-import { compareDocument, comparisonEntries, compareText } from './compare-printer.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
+import { compareDocument, comparisonEntries, compareText } from './compare-printer.ts';
 
 export const compare = defineCommand({
   name: 'compare',

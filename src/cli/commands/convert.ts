@@ -3,9 +3,9 @@ import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
+import { convertText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
-import { convertText, sizeItem } from '../print/maintenance.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {

@@ -1,13 +1,13 @@
 /** The `defrag` command. */
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import type { DefragReport, DefragTarget } from '../../ops/maintenance/defrag.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import { writeReport } from '../output.ts';
 import { type Flags, flagText } from '../flags.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { writeReport } from '../output.ts';
+import { defragText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
-import { defragText, sizeItem } from '../print/maintenance.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {

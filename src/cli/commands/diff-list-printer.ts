@@ -4,7 +4,6 @@ import type { GroupReport } from '../../ops/inspect/diff/group-counts.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { CommandCall } from '../command.ts';
 import { writeSoon } from '../output.ts';
-import type { DiffForm, DiffPrinterOptions } from './diff-printer.ts';
 import { encodeJson } from '../print/json.ts';
 import { keyItems } from '../print/key-items.ts';
 import { keyText } from '../print/key-text.ts';
@@ -12,6 +11,7 @@ import { type ListPrinter, openList } from '../print/list.ts';
 import { formatOf } from '../print/printer.ts';
 import type { Item } from '../print/report.ts';
 import { valueChangeItems } from '../print/value-changes.ts';
+import type { DiffForm, DiffPrinterOptions } from './diff-printer.ts';
 
 export class DiffList implements DiffForm {
   readonly #list: ListPrinter;

@@ -2,9 +2,9 @@
 import type { ComparedState, DiffReport, DiffSink, KeyDifference } from '../../ops/inspect/diff/diff.ts';
 import type { GroupReport } from '../../ops/inspect/diff/group-counts.ts';
 import type { CommandCall } from '../command.ts';
+import { formatOf } from '../print/printer.ts';
 import { DiffList } from './diff-list-printer.ts';
 import { DiffText } from './diff-text-printer.ts';
-import { formatOf } from '../print/printer.ts';
 
 /** How to list the differences. `short` means `keys` if only a few keys differ, and `groups` otherwise. */
 export type Listing = 'keys' | 'groups' | 'short';

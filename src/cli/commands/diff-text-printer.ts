@@ -1,13 +1,13 @@
 /** Prints a diff as text: keys marked `+`, `-` or `~`, or groups with their counts. */
-import { escapeControls } from '../../bytes/go-text.ts';
-import { withCommas } from '../../bytes/humanize.ts';
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { withCommas } from '../../bytes/text/humanize.ts';
 import type { ComparedState, DiffReport, KeyDifference } from '../../ops/inspect/diff/diff.ts';
 import { CHANGES, type ChangeCounts, type GroupReport } from '../../ops/inspect/diff/group-counts.ts';
 import { writeSoon } from '../output.ts';
-import { terminalOf, type Terminal } from '../terminal.ts';
-import type { DiffForm } from './diff-printer.ts';
 import { keyText } from '../print/key-text.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeText } from '../print/value-changes.ts';
+import { terminalOf, type Terminal } from '../terminal.ts';
+import type { DiffForm } from './diff-printer.ts';
 
 const INDENT = '    ';
 const GAP = '  ';

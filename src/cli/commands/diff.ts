@@ -5,10 +5,10 @@ import type { Ending } from '../exit.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { writeError } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
-import { DiffPrinter, type Listing } from './diff-printer.ts';
 import { formatOf } from '../print/printer.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { readUntil } from '../until.ts';
+import { DiffPrinter, type Listing } from './diff-printer.ts';
 
 const FLAGS = {
   under: { kind: 'text', text: 'Compare only keys with this prefix' },

@@ -1,5 +1,5 @@
 /** Formats the report of `du`: rows that add up to the file size, and the size after a defragmentation. */
-import { humanizeBytes, withCommas } from '../../bytes/humanize.ts';
+import { humanizeBytes, withCommas } from '../../bytes/text/humanize.ts';
 import type { SpaceReport } from '../../ops/inspect/du.ts';
 import type { SpacePart } from '../../ops/inspect/space/parts.ts';
 import { bytesOf, type SpaceRow, type SpaceSums } from '../../ops/inspect/space/rows.ts';

@@ -7,9 +7,9 @@ import { type Flags, flagText } from '../flags.ts';
 import { writeReport } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import { spaceDocument, spaceRows, spaceText } from './du-printer.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { terminalOf } from '../terminal.ts';
+import { spaceDocument, spaceRows, spaceText } from './du-printer.ts';
 
 const FLAGS = {
   by: {

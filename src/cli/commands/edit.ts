@@ -1,8 +1,8 @@
 /** The `edit` command. */
 import { UsageError } from '../../errors.ts';
 import { plainContext } from '../../ops/context.ts';
-import type { EditChanges } from '../../ops/maintenance/edit-changes.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
+import type { EditChanges } from '../../ops/maintenance/edit/changes.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { writeData, writeReport } from '../output.ts';

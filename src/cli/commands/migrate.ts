@@ -3,9 +3,9 @@ import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
+import { migrateText } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Item, Report } from '../print/report.ts';
-import { migrateText } from '../print/maintenance.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {
@@ -45,7 +45,7 @@ export const migrate = defineCommand({
 async function run(call: MigrateCall): Promise<void> {
   const print = choosePrinter(call);
   const { flags } = call;
-  const { parseTarget } = await import('../../ops/maintenance/migrate-plan.ts');
+  const { parseTarget } = await import('../../ops/maintenance/migrate/plan.ts');
   const options = {
     dataDir: flags['data-dir'] ?? '',
     walDir: flags['wal-dir'],

@@ -1,10 +1,10 @@
 /** Formats the report of `recover`. */
-import { humanizeBytes, plural, withCommas } from '../../bytes/humanize.ts';
-import { showBytes } from '../../bytes/order.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
+import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { restoreCommand } from '../../check/advice.ts';
-import { DOUBTS } from '../../recovery/losses.ts';
-import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
 import { describeBase } from '../../ops/recover-summary.ts';
+import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
+import { DOUBTS } from '../../recovery/losses.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from '../print/maintenance.ts';
 import type { ReportEntry } from '../print/report.ts';

@@ -1,6 +1,6 @@
 /** The `report` command. */
-import { escapeControls } from '../../bytes/go-text.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Ending } from '../exit.ts';

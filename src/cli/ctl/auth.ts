@@ -1,5 +1,5 @@
 /** The `auth` and `user` commands of `ctl`. */
-import { decodeString } from '../../bytes/go-text.ts';
+import { decodeString } from '../../bytes/text/go-text.ts';
 import type { UserLogin } from '../../client/login.ts';
 import { API } from '../../rpc/api.ts';
 import { writeOut } from '../output.ts';

@@ -1,6 +1,6 @@
 /** The commands `lock` and `elect` of `ctl`. */
 import { once } from 'node:events';
-import { decodeString, encodeString } from '../../bytes/go-text.ts';
+import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import type { Contender } from '../../client/concurrency.ts';
 import { type RangeResponse, rangeResponse } from '../../format/proto/kvpb.ts';
 import { RpcError } from '../../rpc/status.ts';

@@ -1,5 +1,5 @@
 /** Prints responses in the format that `--write-out` selects. */
-import { latin1 } from '../../bytes/order.ts';
+import { latin1 } from '../../bytes/memory/order.ts';
 import type { Message } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';

@@ -1,6 +1,6 @@
 /** The `endpoint` commands of `ctl`. They ask all endpoints at once, and print them in the given order. */
-import { formatDuration } from '../../bytes/duration.ts';
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { formatDuration } from '../../bytes/text/duration.ts';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import type { Client } from '../../client/client.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_ACTION, ALARM_NAMES } from '../../format/proto/rpcpb.ts';

@@ -1,7 +1,7 @@
 /** Builds the requests of `put`, `get` and `del` from their arguments. `txn` reads its lines with the same functions. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encodeString, quote } from '../../bytes/go-text.ts';
-import { prefixEnd } from '../../bytes/order.ts';
+import { prefixEnd } from '../../bytes/memory/order.ts';
+import { encodeString, quote } from '../../bytes/text/go-text.ts';
 import {
   type DeleteRangeRequest,
   type PutRequest,

@@ -1,5 +1,5 @@
 /** The `lease` commands of `ctl`. */
-import { decodeString } from '../../bytes/go-text.ts';
+import { decodeString } from '../../bytes/text/go-text.ts';
 import type { Renewal } from '../../client/keep-alive.ts';
 import { type ResponseHeader, responseHeader } from '../../format/proto/kvpb.ts';
 import { API } from '../../rpc/api.ts';

@@ -1,5 +1,5 @@
 /** Builds the output of `ctl` commands that print lines, fields and tables. */
-import { encodeString, quote } from '../../bytes/go-text.ts';
+import { encodeString, quote } from '../../bytes/text/go-text.ts';
 import { encodeJson } from '../print/json.ts';
 import { plainText, type ReportEntry, type ReportValue } from '../print/report.ts';
 import { printSimple } from '../print/simple.ts';

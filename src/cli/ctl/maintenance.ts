@@ -1,5 +1,5 @@
 /** The commands `alarm`, `defrag`, `snapshot save` and `version` of `ctl`. */
-import { formatDuration } from '../../bytes/duration.ts';
+import { formatDuration } from '../../bytes/text/duration.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_ACTION, ALARM_NAMES, type AlarmMember } from '../../format/proto/rpcpb.ts';

@@ -1,6 +1,6 @@
 /** The `role` commands of `ctl`. */
-import { decodeString, encodeString } from '../../bytes/go-text.ts';
-import { prefixEnd } from '../../bytes/order.ts';
+import { prefixEnd } from '../../bytes/memory/order.ts';
+import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import { authChangeResponse } from '../../format/proto/auth-service.ts';
 import { type Permission, PERMISSION_TYPE } from '../../format/proto/authpb.ts';
 import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rpc/api.ts';

@@ -1,6 +1,6 @@
 /** Reads the standard input of `ctl`. One reader serves passwords, lines and values, so that none loses bytes of another. */
 import type { Readable } from 'node:stream';
-import { decodeString } from '../../bytes/go-text.ts';
+import { decodeString } from '../../bytes/text/go-text.ts';
 
 const NEWLINE = 0x0a;
 

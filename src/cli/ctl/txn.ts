@@ -1,5 +1,5 @@
 /** The `txn` command, which reads a transaction from standard input. */
-import { encodeString } from '../../bytes/go-text.ts';
+import { encodeString } from '../../bytes/text/go-text.ts';
 import { UsageError } from '../../errors.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { txnResponse } from '../../format/proto/kvpb.ts';

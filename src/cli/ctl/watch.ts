@@ -1,6 +1,6 @@
 /** The `watch` command. */
 import { once } from 'node:events';
-import { quote } from '../../bytes/go-text.ts';
+import { quote } from '../../bytes/text/go-text.ts';
 import { type Watch, WatchCanceledError } from '../../client/watch.ts';
 import { UsageError } from '../../errors.ts';
 import { responseHeader } from '../../format/proto/kvpb.ts';

@@ -1,5 +1,5 @@
 /** Reads words, quoted strings and numbers with Go's syntax. Bytes that are not UTF-8 are kept; see `decodeString`. */
-import { decodeString, encodeString } from '../../bytes/go-text.ts';
+import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import { CtlError } from './exit.ts';
 
 /** Source of a pattern for a string in double quotes. */

@@ -1,6 +1,6 @@
 /** Prints users and roles as `etcdctl auth status`, `user get` and `role get` do, as JSON, or as a table. */
-import { encodeString } from '../../bytes/go-text.ts';
-import { compareBytes, prefixEnd } from '../../bytes/order.ts';
+import { compareBytes, prefixEnd } from '../../bytes/memory/order.ts';
+import { encodeString } from '../../bytes/text/go-text.ts';
 import { type Permission, PERMISSION_TYPE, type Role, type User } from '../../format/proto/authpb.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import type { SchemaState } from '../../store/schema/state.ts';

@@ -1,6 +1,6 @@
 /** Prints findings to stderr while a command prints the readable data. */
-import { escapeControls } from '../../bytes/go-text.ts';
-import { pathArgument } from '../../bytes/shell.ts';
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { describeWhere, type FindingSink } from '../../errors.ts';
 import type { Ending } from '../exit.ts';

@@ -1,5 +1,5 @@
 /** Formats bytes as text: like Go's `%q`, like `etcdctl --hex`, or for display. */
-import { escapeText, isPrintable } from '../../bytes/go-text.ts';
+import { escapeText, isPrintable } from '../../bytes/text/go-text.ts';
 
 const UTF8_SIZE_MAX = 4;
 

@@ -1,5 +1,5 @@
 /** Streams the result of `kv get` in etcdctl's formats or as a table. */
-import { escapeText } from '../../bytes/go-text.ts';
+import { escapeText } from '../../bytes/text/go-text.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { AnswerSink } from '../../ops/inspect/kv/get.ts';
 import type { ShownKey } from '../../ops/inspect/kv/shown-key.ts';

@@ -1,5 +1,5 @@
 /** Streams a key and its value in etcdctl's formats. Every function returns false once stdout is closed. */
-import { escapeText } from '../../bytes/go-text.ts';
+import { escapeText } from '../../bytes/text/go-text.ts';
 import type { ShownKey } from '../../ops/inspect/kv/shown-key.ts';
 import { writeSoon } from '../output.ts';
 import { GoQuoter, hexText } from './go-text.ts';

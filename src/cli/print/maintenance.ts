@@ -1,5 +1,5 @@
 /** Formats the reports of defrag, edit, migrate and convert. */
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import type { DefragReport } from '../../ops/maintenance/defrag.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';

@@ -1,5 +1,5 @@
 /** Formats pages as `bbolt page` does (bbolt v1.5 cmd/bbolt/command/command_page.go), and as report entries. */
-import { isPrintable } from '../../bytes/go-text.ts';
+import { isPrintable } from '../../bytes/text/go-text.ts';
 import {
   HEADER_SIZE,
   META_LAYOUT,

@@ -1,7 +1,7 @@
 /** Formats a verify report: findings, checked layers and the verdict. */
 import { basename, relative } from 'node:path';
-import { escapeControls } from '../../bytes/go-text.ts';
-import { plural, withCommas } from '../../bytes/humanize.ts';
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { plural, withCommas } from '../../bytes/text/humanize.ts';
 import { type ClusterMatch, type LayerReport, type VerifyReport } from '../../check/report.ts';
 import { describeWhere, type Finding } from '../../errors.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';

@@ -1,6 +1,8 @@
 /** Derives the server configuration from settings, as etcd does. */
+import { parseDuration } from '../../bytes/text/duration.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';
+import { DEFAULT_CLUSTER, DEFAULT_NAME } from '../../member/cluster-plan.ts';
 import { assertOutputName, formOf } from '../../ops/output-name.ts';
 import { assertOutside } from '../../ops/output-path.ts';
 import {
@@ -12,8 +14,6 @@ import {
   type ServerConfig,
   type Target,
 } from '../../server/config.ts';
-import { DEFAULT_CLUSTER, DEFAULT_NAME } from '../../member/cluster-plan.ts';
-import { parseDuration } from '../../bytes/duration.ts';
 import { flagText } from '../flags.ts';
 import { readUntil } from '../until.ts';
 import { SERVE_FLAGS, type ServeFlag } from './flags.ts';

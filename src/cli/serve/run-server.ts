@@ -1,19 +1,19 @@
 /** Runs the server of `serve`: builds its configuration, starts it, logs readiness and stops it on a signal. */
-import { realDisk } from '../../bytes/disk.ts';
+import { realDisk } from '../../bytes/disk/disk.ts';
+import { advised } from '../../check/advice.ts';
 import { UsageError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
-import { advised } from '../../check/advice.ts';
 import type { RunningServer, ServerConfig, StartServer } from '../../server/config.ts';
 import type { ServerLog } from '../../server/log.ts';
 import { type CommandCall } from '../command.ts';
 import { flagText } from '../flags.ts';
+import { VERSION } from '../version.ts';
 import { configOf, logSettings } from './config.ts';
 import { defaultHost } from './default-host.ts';
 import { serverLog } from './log.ts';
 import { type NotifyState, notifySupervisor } from './notify.ts';
 import { collectSettings } from './settings.ts';
 import { type StopSignal, stopSignal } from './stop-signal.ts';
-import { VERSION } from '../version.ts';
 
 /** Runs a server until a signal stops it. Throws if the server fails to start or fails later. */
 export async function serveWith(start: StartServer, call: CommandCall): Promise<void> {

@@ -1,7 +1,7 @@
 /** Recognizes unsupported compression and encryption formats, so that they are not reported as damage. */
-import { pathArgument } from '../../bytes/shell.ts';
+import { STDIN } from '../../bytes/disk/chunks.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { UnsupportedError } from '../../errors.ts';
-import { STDIN } from '../../bytes/chunks.ts';
 
 interface Program {
   name: string;

@@ -3,10 +3,11 @@
  * bytes. Memory use is constant, and nothing is written except a scratch file for a zip from standard input.
  */
 import { basename } from 'node:path';
-import { type Disk, realDisk } from '../../bytes/disk.ts';
-import type { ProgressSink } from '../../bytes/pacer.ts';
-import { ScratchFile } from '../../bytes/scratch-file.ts';
-import { FileSource } from '../../bytes/source.ts';
+import { extentChunks, STDIN, stdinChunks } from '../../bytes/disk/chunks.ts';
+import { type Disk, realDisk } from '../../bytes/disk/disk.ts';
+import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
+import { FileSource } from '../../bytes/disk/source.ts';
+import type { ProgressSink } from '../../bytes/work/pacer.ts';
 import { type ErrorCode, type FindingSink } from '../../errors.ts';
 import { Archive, type ArchiveLimits } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
@@ -15,7 +16,6 @@ import { nameWithin, problemOfName } from './entry-name.ts';
 import { foreignCompression, foreignProgramOf } from './foreign-compression.ts';
 import { gunzipMembers } from './gunzip.ts';
 import { decodeGzipHeader } from './gzip-header.ts';
-import { extentChunks, STDIN, stdinChunks } from '../../bytes/chunks.ts';
 import { PartContent } from './part-content.ts';
 import type { Part } from './part.ts';
 import { isTarStart } from './tar-header.ts';

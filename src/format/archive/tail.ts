@@ -1,5 +1,5 @@
 /** Checks the bytes after the end of an archive or gzip stream. Zeros are accepted as padding. */
-import { oddByteOf } from '../../bytes/chunks.ts';
+import { oddByteOf } from '../../bytes/disk/chunks.ts';
 import type { Where } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';

@@ -4,6 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type * as Yauzl from 'yauzl';
+import { type Extent, extentChunks, type Pace } from '../../bytes/disk/chunks.ts';
 import { ToolError, UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
@@ -11,7 +12,6 @@ import { normalName, problemOfName } from './entry-name.ts';
 import { inflateSmall, SYNC_INPUT_MAX } from './inflate-sync.ts';
 import { inflate } from './inflate.ts';
 import { partWithin } from './inner-part.ts';
-import { type Extent, extentChunks, type Pace } from '../../bytes/chunks.ts';
 import { PartContent } from './part-content.ts';
 import type { Part } from './part.ts';
 import { zipRemains } from './zip-remains.ts';

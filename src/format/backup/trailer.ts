@@ -4,8 +4,8 @@
  * client/v3/snapshot, etcdutl/snapshot.
  */
 import { createHash } from 'node:crypto';
+import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
-import { readAt, type Source } from '../../bytes/source.ts';
 
 /** Size of the digest in bytes. */
 export const TRAILER_SIZE = 32;

@@ -2,11 +2,11 @@
  * Annotates every byte of a page: fields, keys, values and unused space. Accepts damaged pages. Fields of an element
  * are named like `[3] keySize`, and fields inside an inline bucket like `[3][0] keySize`.
  */
-import { fnv64 } from '../../bytes/fnv64.ts';
-import { isPrintable, readable, startOfText } from '../../bytes/go-text.ts';
-import { type LayoutField, type FieldAt, fieldsAt, type Layout } from '../../bytes/layout.ts';
-import { inlinePage } from './file.ts';
+import { fnv64 } from '../../bytes/hash/fnv64.ts';
+import { type LayoutField, type FieldAt, fieldsAt, type Layout } from '../../bytes/memory/layout.ts';
+import { isPrintable, readable, startOfText } from '../../bytes/text/go-text.ts';
 import type { Note } from '../proto/annotate.ts';
+import { inlinePage } from './file.ts';
 import {
   BRANCH_ELEMENT,
   BUCKET_HEADER,

@@ -2,14 +2,14 @@
  * Reproduces bbolt's own check (bbolt v1.5 tx_check.go). Findings that bbolt reports use bbolt's messages; additional
  * findings use etcdkit's. Where bbolt would panic or fault, this check skips the damaged page's subtree and continues.
  */
-import { compareBytes } from '../../bytes/order.ts';
-import { readable } from '../../bytes/go-text.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
+import { readable } from '../../bytes/text/go-text.ts';
 import type { FindingSink } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from './check.ts';
-import { CLAIM, PageSet } from './reachable-pages.ts';
 import type { BoltFile } from './file.ts';
 import { PAGE_BRANCH, PAGE_FREELIST, PAGE_HEADER, PAGE_LEAF, PAGE_META, pageTypeName } from './layout.ts';
 import type { Page } from './page.ts';
+import { CLAIM, PageSet } from './reachable-pages.ts';
 
 const KNOWN_FLAGS: readonly number[] = [PAGE_BRANCH, PAGE_LEAF, PAGE_META, PAGE_FREELIST];
 

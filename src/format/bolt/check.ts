@@ -3,7 +3,7 @@
  * keys and values without gaps, makes a parent's key equal to its child's first key, and allocates only the pages it
  * needs. Any deviation is therefore damage.
  */
-import { compareRuns, showBytes } from '../../bytes/order.ts';
+import { compareRuns, showBytes } from '../../bytes/memory/order.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -12,7 +12,6 @@ import {
   type Severity,
   type Where,
 } from '../../errors.ts';
-import { CLAIM, type ReachablePages } from './reachable-pages.ts';
 import {
   ELEMENT_BUCKET,
   ELEMENT_SIZE,
@@ -24,6 +23,7 @@ import {
   VALUE_SIZE_MAX,
 } from './layout.ts';
 import type { Page } from './page.ts';
+import { CLAIM, type ReachablePages } from './reachable-pages.ts';
 
 /** Bounds [low, high) for the keys of a page. The first key must equal `low`. An undefined bound is open. */
 export interface KeyBounds {

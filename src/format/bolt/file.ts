@@ -2,15 +2,15 @@
  * Read-only access to a bbolt file: the live meta, the buckets in name order, and their leaves. Memory use is limited
  * to the page buffers and, if pages are claimed, one byte per page.
  */
-import { showBytes } from '../../bytes/order.ts';
-import type { Source } from '../../bytes/source.ts';
+import type { Source } from '../../bytes/disk/source.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
 import { CorruptError, type FindingSink, type Where } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from './check.ts';
-import { ReachablePages } from './reachable-pages.ts';
 import { BUCKET_HEADER, ELEMENT_BUCKET, HEADER_SIZE } from './layout.ts';
 import { type Meta, type Metas, readMetas } from './meta.ts';
 import { PageFile } from './page-file.ts';
 import { Page } from './page.ts';
+import { ReachablePages } from './reachable-pages.ts';
 import { LeafWalk, type WalkOptions } from './walk.ts';
 
 /** A bucket as described by its element in the parent bucket. */

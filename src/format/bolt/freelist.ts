@@ -2,9 +2,8 @@
  * Reads the stored freelist and checks that it agrees with the tree. etcd on Linux does not store a freelist; in that
  * case every unreachable page is free.
  */
-import { readAt } from '../../bytes/source.ts';
+import { readAt } from '../../bytes/disk/source.ts';
 import { CorruptError, type Finding } from '../../errors.ts';
-import { CLAIM } from './reachable-pages.ts';
 import type { BoltFile } from './file.ts';
 import {
   FIRST_DATA_PAGE,
@@ -14,6 +13,7 @@ import {
   pageTypeName,
 } from './layout.ts';
 import { Page } from './page.ts';
+import { CLAIM } from './reachable-pages.ts';
 
 const ID_SIZE = 8;
 /** Ids are read in chunks to keep memory use constant. */

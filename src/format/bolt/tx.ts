@@ -7,12 +7,11 @@
  * walking the tree, and rejects a damaged database. The live meta is never overwritten. In a backup, its page number
  * may not match the parity of its transaction id; the next commit then skips one id.
  */
-import type { Disk } from '../../bytes/disk.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { FileSource, type Source } from '../../bytes/source.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { FileSource, type Source } from '../../bytes/disk/source.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { PageChecker } from './check.ts';
-import { CLAIM } from './reachable-pages.ts';
 import { BoltFile, type Bucket, describeBucket } from './file.ts';
 import { FreePages, type PageRun } from './free-pages.ts';
 import { checkFreelist } from './freelist.ts';
@@ -20,6 +19,7 @@ import { TREE_DEPTH_MAX, ELEMENT_BUCKET } from './layout.ts';
 import { encodeMetaPage, type Meta } from './meta.ts';
 import { PageFile } from './page-file.ts';
 import { Page } from './page.ts';
+import { CLAIM } from './reachable-pages.ts';
 import { BoltTransaction, type PageChange } from './transaction.ts';
 import { TreeReader } from './tree-reader.ts';
 import { layOut } from './tx-pages.ts';

@@ -4,8 +4,8 @@
  * be built inside the directory of the database that they replace.
  */
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk.ts';
-import { compareBytes, showBytes } from '../../bytes/order.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
 import { fileNumber } from './layout.ts';
 import { encodeLevelManifest, type NewTable } from './manifest-writer.ts';

@@ -1,13 +1,13 @@
 /** Checks every byte of the files in one LevelDB state, and checks that the files are consistent with each other. */
+import type { FileSource } from '../../bytes/disk/source.ts';
+import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, findingOf, type FindingSink } from '../../errors.ts';
-import { compareBytes, showBytes } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
-import type { FileSource } from '../../bytes/source.ts';
 import { MemoryTable } from './memory-table.ts';
 import type { FaultSink, RecordLogEnd } from './record-log.ts';
 import type { LevelState } from './state.ts';
-import type { Table } from './table.ts';
 import { TableCheck } from './table-check.ts';
+import type { Table } from './table.ts';
 
 /** One line of the report that accounts for all bytes in the directory. Each byte is counted in one line. */
 export interface LevelByteLine {

@@ -3,14 +3,14 @@
  * open, silently drops damaged log records, and returns corrupt data without an error. Each `LevelDirectory` is a
  * consistent view of the database that later writes do not affect.
  */
+import { compareBytes } from '../../bytes/memory/order.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { findingOf, type FindingSink } from '../../errors.ts';
-import { compareBytes } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
 import { checkState, type LevelByteLine } from './check.ts';
 import { IndexCache } from './index-cache.ts';
 import { beforeCutWrite } from './last-write.ts';
-import { type LevelPair, type LevelRange, mergeRuns } from './merge.ts';
 import { MemoryTable } from './memory-table.ts';
+import { type LevelPair, type LevelRange, mergeRuns } from './merge.ts';
 import type { FaultSink } from './record-log.ts';
 import type { Run } from './row.ts';
 import { filesOf, type LevelState, openState } from './state.ts';

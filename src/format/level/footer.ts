@@ -1,7 +1,7 @@
 /** The footer of a table, which locates the index and the list of filters. Source: LevelDB 1.20 table/format.cc. */
+import { readAt, type Source } from '../../bytes/disk/source.ts';
+import { Cursor } from '../../bytes/memory/cursor.ts';
 import { CorruptError } from '../../errors.ts';
-import { Cursor } from '../../bytes/cursor.ts';
-import { readAt, type Source } from '../../bytes/source.ts';
 import type { BlockHandle } from './block-reader.ts';
 import { FOOTER_MAGIC_AT, FOOTER_SIZE, hasTableMagic } from './layout.ts';
 

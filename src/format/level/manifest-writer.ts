@@ -1,5 +1,5 @@
 /** Encodes the manifest of a new directory as one edit that lists all tables. See `manifest.ts` for the fields. */
-import { Writer } from '../../bytes/writer.ts';
+import { Writer } from '../../bytes/memory/writer.ts';
 import { LOG_BLOCK_SIZE, RECORD_HEAD_SIZE, FRAGMENT_TYPE, storedCrc } from './layout.ts';
 import { COMPARATOR, TAG } from './manifest.ts';
 import { BULK_SEQUENCE } from './table-writer.ts';

@@ -2,10 +2,10 @@
  * Reads the manifest, a log of edits that add tables to levels or remove them. Applying all edits yields the live
  * version. Source: LevelDB 1.20 db/version_edit.cc, version_set.cc.
  */
+import type { Source } from '../../bytes/disk/source.ts';
+import { Cursor } from '../../bytes/memory/cursor.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
 import { CorruptError, UnsupportedError, type Where } from '../../errors.ts';
-import { Cursor } from '../../bytes/cursor.ts';
-import { showBytes } from '../../bytes/order.ts';
-import type { Source } from '../../bytes/source.ts';
 import { LEVEL_COUNT, TAG_SIZE } from './layout.ts';
 import { type FaultSink, type RecordLogEnd, RecordReader } from './record-log.ts';
 

@@ -3,11 +3,11 @@
  * bucket and then by key, as in bbolt. Each value starts with a CRC-32C of key and value, because LevelDB can return
  * corrupt data without an error.
  */
+import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
-import { crc32c } from '../../bytes/crc32c.ts';
-import { showBytes } from '../../bytes/order.ts';
-import type { LevelRange } from './merge.ts';
 import { readU32 } from './layout.ts';
+import type { LevelRange } from './merge.ts';
 
 const CHECKSUM_SIZE = 4;
 /** Size in bytes of the row count in a bucket marker. */

@@ -3,9 +3,9 @@
  * sequence numbers, so the original levels do not matter. Tables that do not overlap share a level and are read
  * sequentially.
  */
+import type { FileSource } from '../../bytes/disk/source.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
-import { compareBytes } from '../../bytes/order.ts';
-import type { FileSource } from '../../bytes/source.ts';
 import type { FaultSink } from './record-log.ts';
 import { type Table, TableIndex, TableRun } from './table.ts';
 

@@ -7,10 +7,10 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { entryAt, listNames } from '../../bytes/disk/directory.ts';
+import { FileSource, type Source } from '../../bytes/disk/source.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
-import { entryAt, listNames } from '../../bytes/directory.ts';
-import { compareBytes } from '../../bytes/order.ts';
-import { FileSource, type Source } from '../../bytes/source.ts';
 import { manifestNameIn, readCurrent } from '../level-current.ts';
 import { beforeCutWrite } from './last-write.ts';
 import { fileNumber, parseLevelName } from './layout.ts';

@@ -2,11 +2,11 @@
  * Checks every byte of a table: blocks are contiguous and match their checksums, rows are sorted, and keys agree with
  * the index and the manifest.
  */
+import { Cursor } from '../../bytes/memory/cursor.ts';
+import { compareBytes, compareRuns, showBytes } from '../../bytes/memory/order.ts';
 import { CorruptError, type ErrorCode } from '../../errors.ts';
-import { Cursor } from '../../bytes/cursor.ts';
-import { compareBytes, compareRuns, showBytes } from '../../bytes/order.ts';
-import { BlockCursor } from './block.ts';
 import { type BlockHandle, BlockReader } from './block-reader.ts';
+import { BlockCursor } from './block.ts';
 import { readHandle } from './footer.ts';
 import { BLOCK_TRAILER_SIZE, FOOTER_SIZE, TAG_SIZE } from './layout.ts';
 import type { FaultSink } from './record-log.ts';

@@ -1,5 +1,5 @@
 /** Writes one table: the data blocks, the index and the footer. */
-import { Writer } from '../../bytes/writer.ts';
+import { Writer } from '../../bytes/memory/writer.ts';
 import { BlockBuilder } from './block-builder.ts';
 import { compress, compressedSizeMax } from './compress.ts';
 import { COMPRESSION, FOOTER_MAGIC_AT, ROW_TYPE, storedCrc, TABLE_MAGIC, TAG_SIZE } from './layout.ts';

@@ -2,12 +2,12 @@
  * Reads tables, which are immutable files of sorted rows. The footer locates the index, and the index locates the
  * blocks. Source: LevelDB 1.20 table/format.cc, table.cc.
  */
+import type { Source } from '../../bytes/disk/source.ts';
+import { Cursor } from '../../bytes/memory/cursor.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
-import { Cursor } from '../../bytes/cursor.ts';
-import { compareBytes } from '../../bytes/order.ts';
-import type { Source } from '../../bytes/source.ts';
-import { BlockCursor } from './block.ts';
 import { type BlockHandle, BlockReader } from './block-reader.ts';
+import { BlockCursor } from './block.ts';
 import { type Footer, readHandle } from './footer.ts';
 import { IndexCache } from './index-cache.ts';
 import { BLOCK_TRAILER_SIZE, FOOTER_SIZE } from './layout.ts';

@@ -1,6 +1,6 @@
 /** Annotates every byte of a protobuf message with its field, value and meaning. */
-import { Cursor } from '../../bytes/cursor.ts';
-import { showBytes } from '../../bytes/order.ts';
+import { Cursor } from '../../bytes/memory/cursor.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
 import type { Field, Message } from './field.ts';
 import { messageOf, jsonNamesOf } from './json-names.ts';

@@ -2,9 +2,9 @@
  * Protobuf's wire format, independent of any message: tags, wire types and skipping of unknown fields. Every length is
  * checked against its container before use.
  */
+import type { Cursor } from '../../bytes/memory/cursor.ts';
+import type { Writer } from '../../bytes/memory/writer.ts';
 import { CorruptError } from '../../errors.ts';
-import type { Cursor } from '../../bytes/cursor.ts';
-import type { Writer } from '../../bytes/writer.ts';
 
 /** Wire types. 3 and 4 are proto2 groups, which etcd never writes. */
 export const WIRE_TYPE = {

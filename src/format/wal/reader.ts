@@ -5,11 +5,11 @@
  */
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { ioError } from '../../bytes/disk/io-error.ts';
+import { openFile, type Source } from '../../bytes/disk/source.ts';
 import { CorruptError, type ErrorCode, type FindingSink, type Where } from '../../errors.ts';
-import { ioError } from '../../bytes/io-error.ts';
-import { openFile, type Source } from '../../bytes/source.ts';
-import { type Metadata, metadata as metadataMessage } from '../proto/memberpb.ts';
 import type { Message } from '../proto/field.ts';
+import { type Metadata, metadata as metadataMessage } from '../proto/memberpb.ts';
 import { entry as entryMessage, type HardState, hardState } from '../proto/raftpb.ts';
 import { type WalSnapshot, walSnapshot as snapshotMessage } from '../proto/walpb.ts';
 import { quickEntry } from './entry.ts';

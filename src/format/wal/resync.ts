@@ -2,7 +2,7 @@
  * Finds the next frame after a damaged length word, so that a check can continue. The search is a heuristic. It accepts
  * a position that holds two consecutive records with consistent CRCs, or one record that ends the segment.
  */
-import { readAt, type Source } from '../../bytes/source.ts';
+import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { decodeFrame, FRAME_WORD_SIZE, RECORD_TYPE } from './layout.ts';
 import { SegmentReader } from './segment.ts';
 

@@ -2,10 +2,10 @@
  * Reads one segment record by record through a read buffer, called the window. Checks the frames and the running CRC,
  * and continues after a damaged record if its frame length is usable. `log.ts` interprets the records.
  */
+import type { Source } from '../../bytes/disk/source.ts';
+import { crc32c } from '../../bytes/hash/crc32c.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { CorruptError } from '../../errors.ts';
-import { crc32c } from '../../bytes/crc32c.ts';
-import type { Source } from '../../bytes/source.ts';
 import { record as recordMessage } from '../proto/walpb.ts';
 import { shortVarint, varintSize } from './entry.ts';
 import { decodeFrame, FRAME_WORD_SIZE, RECORD_SIZE_MAX, RECORD_TYPE, SECTOR_SIZE } from './layout.ts';

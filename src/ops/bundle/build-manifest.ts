@@ -4,16 +4,18 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { Pacer } from '../../bytes/pacer.ts';
-import { pathArgument } from '../../bytes/shell.ts';
-import { type PendingDigest, startSha256 } from '../../bytes/sha256.ts';
-import { openFile } from '../../bytes/source.ts';
-import { CorruptError, ToolError } from '../../errors.ts';
-import { listSegments } from '../../format/wal/reader.ts';
-import { type Input, recognise } from '../../member/paths.ts';
+import { openFile } from '../../bytes/disk/source.ts';
+import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
+import { CorruptError, ToolError } from '../../errors.ts';
+import { listSegments } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
+import { type Input, recognise } from '../../member/paths.ts';
+import { readSmallState } from '../../member/schema-reader.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Context } from '../context.ts';
 import { hashKV } from '../inspect/hashkv.ts';
@@ -27,8 +29,6 @@ import {
   DAMAGE_MAX,
   type Manifest,
 } from './manifest.ts';
-import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
-import { readSmallState } from '../../member/schema-reader.ts';
 
 export interface SurveyOptions {
   path: string;

@@ -6,33 +6,33 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isLockedByOther } from '../../bytes/lock.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { pathArgument } from '../../bytes/shell.ts';
-import { openFile } from '../../bytes/source.ts';
-import { removeTree } from '../../bytes/staging.ts';
-import { temporaryPath } from '../../bytes/temporary-name.ts';
+import { isLockedByOther } from '../../bytes/disk/lock.ts';
+import { openFile } from '../../bytes/disk/source.ts';
+import { removeTree } from '../../bytes/disk/staging.ts';
+import { temporaryPath } from '../../bytes/disk/temporary-name.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
-import { recognise } from '../../member/paths.ts';
-import { fingerprintOf } from '../../member/fingerprint.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
-import { levelDatabaseOf, levelLockOf } from '../../member/locate.ts';
-import type { Context } from '../context.ts';
-import { assertAbsent, assertOutside } from '../output-path.ts';
 import {
   type ArchiveFile,
   type ArchiveFormat,
   type Write,
   writeArchive,
 } from '../../format/archive/writer.ts';
+import { openInput, type OpenedInput } from '../../input/input.ts';
+import { fingerprintOf } from '../../member/fingerprint.ts';
+import { levelDatabaseOf, levelLockOf } from '../../member/locate.ts';
+import { recognise } from '../../member/paths.ts';
+import type { Context } from '../context.ts';
+import { assertAbsent, assertOutside } from '../output-path.ts';
+import { type Survey, survey, type SurveyedPart, type SurveyOptions } from './build-manifest.ts';
 import { deliver, type Destination } from './delivery.ts';
 import { errorWithGivenNames } from './given-names.ts';
 import { linkLooseFiles } from './loose-files.ts';
 import { encodeManifest, type Manifest, MANIFEST_NAME } from './manifest.ts';
 import { assertReadsBack, type ExpectedPart } from './read-back.ts';
 import { copyRunningMember, fetchDatabase } from './running-member.ts';
-import { type Survey, survey, type SurveyedPart, type SurveyOptions } from './build-manifest.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;

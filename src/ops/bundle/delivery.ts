@@ -1,10 +1,10 @@
 /** Sends an archive to a file, a command or a callback. A file is committed only after it has been read back. */
 import { createHash } from 'node:crypto';
-import { startSha256 } from '../../bytes/sha256.ts';
-import { stageFile } from '../../bytes/staging.ts';
+import { stageFile } from '../../bytes/disk/staging.ts';
+import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { CorruptError } from '../../errors.ts';
-import type { Context } from '../context.ts';
 import type { Write } from '../../format/archive/writer.ts';
+import type { Context } from '../context.ts';
 import { CommandInput } from './command.ts';
 
 const BUNDLE_MODE = 0o600;

@@ -1,9 +1,9 @@
 /** Builds a data directory of symbolic links from separate files of one member, which are identified by name. */
 import { mkdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { isThere } from '../../bytes/directory.ts';
-import { ioError } from '../../bytes/io-error.ts';
-import { makeTemporaryDirectory } from '../../bytes/temporary-directory.ts';
+import { isThere } from '../../bytes/disk/directory.ts';
+import { ioError } from '../../bytes/disk/io-error.ts';
+import { makeTemporaryDirectory } from '../../bytes/disk/temporary-directory.ts';
 import { UsageError } from '../../errors.ts';
 import { containerOf } from '../../format/archive/container.ts';
 import { hasTrailer } from '../../format/backup/trailer.ts';

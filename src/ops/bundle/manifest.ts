@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
-import { isObject } from '../../format/proto/member-json.ts';
 import { type JsonObject, type JsonValue, parseJson } from '../../format/proto/json-ids.ts';
+import { isObject } from '../../format/proto/member-json.ts';
 
 export const MANIFEST_NAME = 'manifest.json';
 /** Maximum size of a manifest in bytes. Each part adds about 300 bytes, and a WAL has one part per 64 MB. */

@@ -4,20 +4,20 @@
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Pacer } from '../../bytes/pacer.ts';
-import { openFile } from '../../bytes/source.ts';
-import { removeTree } from '../../bytes/staging.ts';
+import { extentChunks } from '../../bytes/disk/chunks.ts';
+import { openFile } from '../../bytes/disk/source.ts';
+import { removeTree } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { CorruptError, type ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
 import { highestIndex, listSegments, type LogEnd, LogReader, type Segment } from '../../format/wal/reader.ts';
-import type { Context } from '../context.ts';
-import { receiveBackup } from '../snapshot/fetch.ts';
-import { extentChunks } from '../../bytes/chunks.ts';
-import type { BundleCut } from './manifest.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { readSmallState } from '../../member/schema-reader.ts';
+import type { Context } from '../context.ts';
+import { receiveBackup } from '../snapshot/fetch.ts';
+import type { BundleCut } from './manifest.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;

@@ -1,8 +1,8 @@
 /** All parts of an archive, unpacked to a scratch directory. The manifest is kept in memory. */
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { startSha256 } from '../../bytes/sha256.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { startSha256 } from '../../bytes/hash/sha256.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError } from '../../errors.ts';
 import type { Part } from '../../format/archive/reader.ts';
 import { HEAD_SIZE } from '../../input/file-type.ts';

@@ -3,14 +3,14 @@
  * on each database. Findings name the archive and the part instead of the scratch directory.
  */
 import { posix } from 'node:path';
-import { entryAt } from '../../bytes/directory.ts';
-import { humanizeBytes, plural } from '../../bytes/humanize.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { pathArgument } from '../../bytes/shell.ts';
+import { STDIN } from '../../bytes/disk/chunks.ts';
+import { entryAt } from '../../bytes/disk/directory.ts';
+import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { digestHint } from '../../check/advice.ts';
-import { recognise } from '../../member/paths.ts';
-import { reportOf, stepAfter } from '../../check/verdict.ts';
 import { type ByteLine, Findings, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
+import { reportOf, stepAfter } from '../../check/verdict.ts';
 import { verify } from '../../check/verify.ts';
 import {
   CorruptError,
@@ -20,18 +20,18 @@ import {
   ToolError,
   UnsupportedError,
 } from '../../errors.ts';
+import { type ArchiveLimits, readParts } from '../../format/archive/reader.ts';
+import { ScratchDirectory } from '../../input/scratch-directory.ts';
+import { recognise } from '../../member/paths.ts';
 import { type Database, emptyFile, openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import type { Context } from '../context.ts';
-import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { withRecoverCommand } from '../verdict.ts';
 import { commandOutput } from './command.ts';
-import { STDIN } from '../../bytes/chunks.ts';
 import { findingWithGivenNames, type GivenNames, withGivenNames } from './given-names.ts';
 import { checkFacts, checkParts, readManifest } from './manifest-check.ts';
 import type { Manifest } from './manifest.ts';
 import { isMemberDatabase } from './part-role.ts';
-import { type ArchiveLimits, readParts } from '../../format/archive/reader.ts';
 import { UnpackedBundle, type UnpackedPart } from './unpacked-bundle.ts';
 
 export interface VerifyBundleOptions {

@@ -3,20 +3,20 @@
  * again with the same URLs gets the same member ids. So a sample of keys is compared first: a live key that has not
  * changed since the backup must be equal to the key in the backup.
  */
-import { compareBytes, showBytes } from '../../bytes/order.ts';
-import { Pacer } from '../../bytes/pacer.ts';
+import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
 import { inParts, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { readOpenedState, type State } from '../../state/state.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import type { Context } from '../context.ts';
-import { readOpenedState, type State } from '../../state/state.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../snapshot/verify.ts';
 
 const SAMPLE_SIZE = 32;

@@ -3,8 +3,8 @@
  * each is written with a guard of its own, which the server checks, so a concurrent writer is not overwritten. A
  * final read of every key decides the result.
  */
-import { plural } from '../../bytes/humanize.ts';
-import { Pacer } from '../../bytes/pacer.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
 import { grantLease, hasLease, inParts, isTooLarge, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
@@ -12,12 +12,12 @@ import { CorruptError, type Finding, ToolError, UsageError } from '../../errors.
 import { formatId } from '../../format/ids.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
+import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
+import { readState, type StateOptions } from '../../state/state.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import type { Context } from '../context.ts';
-import { readState, type StateOptions } from '../../state/state.ts';
-import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
 import {
   type GuardOptions,
   isAsInSource,

@@ -1,5 +1,5 @@
 /** The preview of `kv restore`: chooses an action for each key from the state of the cluster alone. */
-import { compareBytes } from '../../bytes/order.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import type { Client } from '../../client/client.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';

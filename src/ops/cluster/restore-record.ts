@@ -5,9 +5,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isThere } from '../../bytes/directory.ts';
-import type { Disk } from '../../bytes/disk.ts';
-import { ioError } from '../../bytes/io-error.ts';
+import { isThere } from '../../bytes/disk/directory.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { ioError } from '../../bytes/disk/io-error.ts';
 import { RefusedError } from '../../errors.ts';
 
 /** The first line of a run. */

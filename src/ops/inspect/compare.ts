@@ -1,14 +1,14 @@
 /** `compare`: checks the members of a cluster for damage and divergence, and recommends the member to keep. */
-import { Pacer } from '../../bytes/pacer.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import type { Context } from '../context.ts';
 import { type Agreement, findAgreement } from './compare/agreement.ts';
 import { type Conflict, findConflicts } from './compare/conflicts.ts';
-import { type ComparedMember, examineMember, type OpenMember } from './compare/member.ts';
 import { findDivergence, type Divergence } from './compare/divergence.ts';
-import type { RecordRange } from './compare/records.ts';
+import { type ComparedMember, examineMember, type OpenMember } from './compare/member.ts';
 import { judgeCompleteness, type RankedMember, rankMembers } from './compare/ranking.ts';
+import type { RecordRange } from './compare/records.ts';
 
 export interface CompareReport {
   /** Members in argument order. */

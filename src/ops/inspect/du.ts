@@ -1,9 +1,10 @@
 /** `du`: shows the space usage of a database, accounts for every byte of the file, and forecasts its minimum size. */
-import { Pacer } from '../../bytes/pacer.ts';
-import type { Finding, FindingSink } from '../../errors.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { accountOthers, accountUnread } from '../../check/unread-files.ts';
+import type { Finding, FindingSink } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { readOpenedState, type State } from '../../state/state.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
@@ -26,7 +27,6 @@ import {
   type SpaceSums,
   sumsOf,
 } from './space/rows.ts';
-import { readOpenedState, type State } from '../../state/state.ts';
 
 /** Number of keys processed between two checks of whether it is time to yield to the event loop. */
 const KEYS_A_LOOK = 1024;

@@ -1,12 +1,12 @@
 /** `hashkv`: computes the key-value hash that etcd members use to compare their data. The input is not modified. */
-import { isThere } from '../../bytes/directory.ts';
-import { Pacer } from '../../bytes/pacer.ts';
+import { isThere } from '../../bytes/disk/directory.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { advised } from '../../check/advice.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { hashKv, type RevisionHash } from '../../store/mvcc/hash.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import { advised } from '../../check/advice.ts';
 import type { Context } from '../context.ts';
 
 export type HashKVReport = RevisionHash;

@@ -3,11 +3,11 @@
  * verified and then renamed.
  */
 import { basename, join } from 'node:path';
-import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/ownership.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { pathArgument } from '../../bytes/shell.ts';
-import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/staging.ts';
-import { fingerprintOf } from '../../member/fingerprint.ts';
+import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/disk/ownership.ts';
+import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { advised } from '../../check/advice.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import {
   type DataDir,
@@ -18,18 +18,18 @@ import {
   WAL_DIRECTORY,
 } from '../../format/datadir.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { assertStopped } from '../../member/assert-stopped.ts';
+import { fingerprintOf } from '../../member/fingerprint.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { type Converted } from '../../store/level-copy.ts';
 import { type RevisionHash } from '../../store/mvcc/hash.ts';
-import { advised } from '../../check/advice.ts';
 import { rewrite } from '../../store/rewrite.ts';
 import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import { copyFile } from '../snapshot/restore/database.ts';
 import { assertFree } from '../snapshot/restore/target.ts';
-import { assertStopped } from '../../member/assert-stopped.ts';
-import { type DatabaseTarget, engineOf, ENGINES, type MaintenanceEngine } from './engines.ts';
+import { type DatabaseTarget, engineOf, ENGINES, type MaintenanceEngine } from './rewrite/engines.ts';
 
 export interface ConvertOptions {
   /** A backup, a database of either engine, or the data directory of a stopped member. */

@@ -3,16 +3,16 @@
  * verified and then replaces the old database atomically.
  */
 import { dirname, join } from 'node:path';
-import { Pacer } from '../../bytes/pacer.ts';
-import { freeSpace } from '../../bytes/staging.ts';
-import { archiveOf } from '../../input/archive.ts';
+import { freeSpace } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
-import type { Context } from '../context.ts';
+import { archiveOf } from '../../input/archive.ts';
 import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
+import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
-import { engineOf } from './engines.ts';
-import { assertDatabase, lockDatabase } from './exclusive.ts';
-import { type Defragmented } from './level-defrag.ts';
+import { type Defragmented } from './defrag/level.ts';
+import { engineOf } from './rewrite/engines.ts';
+import { assertDatabase, lockDatabase } from './rewrite/exclusive.ts';
 
 /** Input and target of a defragmentation. */
 export type DefragTarget =

@@ -6,21 +6,24 @@
  */
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { humanizeBytes, plural } from '../../bytes/humanize.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { pathArgument } from '../../bytes/shell.ts';
-import type { Source } from '../../bytes/source.ts';
-import { freeSpace, type StagedFile } from '../../bytes/staging.ts';
+import type { Source } from '../../bytes/disk/source.ts';
+import { freeSpace, type StagedFile } from '../../bytes/disk/staging.ts';
+import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, restoreCommand } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
-import type { Base } from '../../state/base.ts';
 import { checkSize } from '../../check/database.ts';
-import { describeReplay, replayMember } from '../../state/member-replay.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
+import { runningMember } from '../../member/assert-stopped.ts';
+import { readFinalMembers } from '../../member/reader.ts';
+import { describeV2Keys } from '../../member/v2-data.ts';
+import type { Base } from '../../state/base.ts';
+import { describeReplay, replayMember } from '../../state/member-replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
@@ -34,17 +37,14 @@ import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/r
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
-import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
 import { recoverCommand } from '../recover-summary.ts';
 import { isDirectory } from '../snapshot/restore/directory.ts';
 import { assertBackupUndamaged } from '../verify-staged.ts';
-import { runningMember } from '../../member/assert-stopped.ts';
-import { checkedSource } from './checked-copy.ts';
-import { type EditChanges, makeChanges } from './edit-changes.ts';
-import { readFinalMembers } from '../../member/reader.ts';
+import { type EditChanges, makeChanges } from './edit/changes.ts';
+import { checkedSource } from './rewrite/checked-copy.ts';
 
 export interface OfflineEditOptions {
   changes: EditChanges;

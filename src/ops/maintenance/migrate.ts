@@ -5,15 +5,20 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityOf } from '../../bytes/open-file-holders.ts';
-import { isLockedByOther, type Lock } from '../../bytes/lock.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { commit, discard, type StagedFile } from '../../bytes/staging.ts';
+import { isLockedByOther, type Lock } from '../../bytes/disk/lock.ts';
+import { identityOf } from '../../bytes/disk/open-file-holders.ts';
+import { commit, discard, type StagedFile } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { advised } from '../../check/advice.ts';
 import { checkAgreement, throwDamage } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { listSegments, type Segment } from '../../format/wal/reader.ts';
+import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
 import { EffectiveWal } from '../../member/effective-wal.ts';
+import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
+import { obstaclesTo } from '../../member/upgrade.ts';
+import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import {
   compareMinor,
   detectSchema,
@@ -21,18 +26,13 @@ import {
   isBeforeStorageVersion,
   type MinorVersion,
 } from '../../store/schema/migrate.ts';
-import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import { obstaclesTo } from '../../member/upgrade.ts';
-import { advised } from '../../check/advice.ts';
 import { type Context, plainContext } from '../context.ts';
-import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
-import { engineOf } from './engines.ts';
-import { assertDatabase, assertNoWriter, lockDatabase } from './exclusive.ts';
-import { stageSegment, stageSnap } from './migrate-files.ts';
-import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
-import { type MigrationPlan, planAll } from './migrate-plan.ts';
-import { removeLeftovers } from './replacement.ts';
+import { stageSegment, stageSnap } from './migrate/files.ts';
+import { type MigrationPlan, planAll } from './migrate/plan.ts';
+import { engineOf } from './rewrite/engines.ts';
+import { assertDatabase, assertNoWriter, lockDatabase } from './rewrite/exclusive.ts';
+import { removeLeftovers } from './rewrite/replacement.ts';
 
 export interface MigrateOptions {
   dataDir: string;

@@ -3,15 +3,15 @@
  * Reads the .snap file that 3.5 starts from and the WAL entries after it.
  */
 import { join } from 'node:path';
-import { Pacer } from '../../bytes/pacer.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { chooseSegments } from '../../format/wal/name.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { readSegments } from '../../member/reader.ts';
 import { findV2Data } from '../../member/v2-data.ts';
 import type { Context } from '../context.ts';
-import { readSegments } from '../../member/reader.ts';
 
 export interface V2StoreOptions {
   dataDir: string;

@@ -1,5 +1,5 @@
 /** Builds HTML from templates that escape every inserted string. */
-import { humanizeBytes, withCommas } from '../../bytes/humanize.ts';
+import { humanizeBytes, withCommas } from '../../bytes/text/humanize.ts';
 
 /** HTML that is safe to insert as it is. */
 export class Markup {

@@ -1,7 +1,7 @@
 /** Renders a report as one HTML document. The document has no script and loads nothing. */
 import { createHash } from 'node:crypto';
-import { plural, withCommas } from '../../bytes/humanize.ts';
-import { pathArgument } from '../../bytes/shell.ts';
+import { plural, withCommas } from '../../bytes/text/humanize.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { CODES } from '../../errors.ts';

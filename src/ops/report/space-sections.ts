@@ -1,6 +1,6 @@
 /** The sections of a report on space, writes and busiest keys. */
-import { humanizeBytes, plural, withCommas } from '../../bytes/humanize.ts';
-import { pathArgument } from '../../bytes/shell.ts';
+import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { bytesOf, type SpaceSums } from '../inspect/space/rows.ts';
 import type { SpaceFigures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';

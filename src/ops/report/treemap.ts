@@ -1,6 +1,6 @@
 /** Draws a treemap of one or two levels as SVG. */
 import { hierarchy, type HierarchyRectangularNode, treemap, treemapSquarify } from 'd3-hierarchy';
-import { humanizeBytes } from '../../bytes/humanize.ts';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { type Markup, markup } from './markup.ts';
 
 export interface Tile {

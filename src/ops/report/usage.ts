@@ -1,5 +1,6 @@
 /** Collects the Kubernetes groups, the busiest keys and the writes by revision while `du` walks the records. */
 import { parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import type { PageSurvey } from '../inspect/db/survey.ts';
@@ -16,7 +17,6 @@ import {
   type SpaceSums,
   sumsOf,
 } from '../inspect/space/rows.ts';
-import type { State } from '../../state/state.ts';
 
 /** Number of rows in a table of groups. */
 export const ROWS_SHOWN = 20;

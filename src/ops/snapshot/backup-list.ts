@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { entryAt, listNames } from '../../bytes/directory.ts';
+import { entryAt, listNames } from '../../bytes/disk/directory.ts';
 import { ToolError } from '../../errors.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { isLevelFile } from '../../input/file-type.ts';

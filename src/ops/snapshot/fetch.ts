@@ -2,8 +2,8 @@
  * `snapshot save` from a running server. The stream of its Maintenance service is checked on arrival, and the file is
  * verified in full before the commit. etcdctl keeps the file even if it is damaged.
  */
-import { Pacer } from '../../bytes/pacer.ts';
-import type { StagedFile } from '../../bytes/staging.ts';
+import type { StagedFile } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';

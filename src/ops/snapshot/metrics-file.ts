@@ -1,5 +1,5 @@
 /** Writes the file that the node exporter's textfile collector reads. */
-import { stageFile } from '../../bytes/staging.ts';
+import { stageFile } from '../../bytes/disk/staging.ts';
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../context.ts';
 import { assertOutside } from '../output-path.ts';

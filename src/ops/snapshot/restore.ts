@@ -3,22 +3,22 @@
  * read. All files are staged and verified, then committed with the database last. A failed run leaves nothing.
  */
 import { join } from 'node:path';
-import type { Disk, Owner } from '../../bytes/disk.ts';
-import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/ownership.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/staging.ts';
+import type { Disk, Owner } from '../../bytes/disk/disk.ts';
+import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/disk/ownership.ts';
+import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { advised, withVerify } from '../../check/advice.ts';
 import { withFileCause } from '../../check/file-cause.ts';
-import { recognise } from '../../member/paths.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { openRemnant } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
+import { recognise } from '../../member/paths.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
 import type { Version } from '../../store/schema/buckets.ts';
-import { advised, withVerify } from '../../check/advice.ts';
 import type { Context } from '../context.ts';
 import { assertOutside } from '../output-path.ts';
-import { openRemnant } from '../../input/damaged-input.ts';
 import { describeLosses, describeRecovery } from '../recover-summary.ts';
 import { type Bump, hasKubernetesData, planBump } from './restore/bump.ts';
 import {
@@ -40,7 +40,6 @@ import {
   rehearse,
   writeDatabase,
 } from './restore/database.ts';
-import { type EditPlan, planEdits } from './restore/edits.ts';
 import {
   afterFailedRecovery,
   assertOptionsApply,
@@ -49,6 +48,7 @@ import {
   isInputDamage,
   recoverTemporaryBackup,
 } from './restore/directory.ts';
+import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
 import { type OldMembers, readDirectoryMembers, readOldMembers } from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';

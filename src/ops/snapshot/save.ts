@@ -2,22 +2,22 @@
  * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
-import { Pacer } from '../../bytes/pacer.ts';
-import type { StagedFile } from '../../bytes/staging.ts';
-import { type Base } from '../../state/base.ts';
-import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
+import type { StagedFile } from '../../bytes/disk/staging.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { advised } from '../../check/advice.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { runningMember } from '../../member/assert-stopped.ts';
+import { type Base } from '../../state/base.ts';
+import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
 import { boltTarget } from '../../store/new-file.ts';
 import { boltSource, type Edits, rewrite } from '../../store/rewrite.ts';
 import type { Version } from '../../store/schema/buckets.ts';
-import { advised } from '../../check/advice.ts';
 import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { assertBackupUndamaged } from '../verify-staged.ts';
-import { runningMember } from '../../member/assert-stopped.ts';
-import { plural } from '../../bytes/humanize.ts';
 
 export interface SaveOptions {
   /** The data directory or the member directory. */

@@ -2,21 +2,21 @@
  * `snapshot status`: etcdutl's summary of a database, from one walk in key order. Unlike etcdutl it also checks
  * the SHA-256 trailer, and it takes no lock.
  */
-import { plural } from '../../bytes/humanize.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { crc32c } from '../../bytes/crc32c.ts';
-import { pathArgument } from '../../bytes/shell.ts';
+import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { withFileCause } from '../../check/file-cause.ts';
 import { CorruptError, type Finding } from '../../errors.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { hashLeaf } from '../../store/database-hash.ts';
+import { assertUnchanged, type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
-import { assertUnchanged, type Database, openDatabase, startDigest } from '../../store/database.ts';
-import { hashLeaf } from '../../store/database-hash.ts';
-import { compareBytes } from '../../bytes/order.ts';
 import type { Context } from '../context.ts';
 
 export interface StatusReport {

@@ -1,11 +1,11 @@
 /** `snapshot verify`: produces one report for each path. */
-import { isFile } from '../../bytes/directory.ts';
-import { Pacer } from '../../bytes/pacer.ts';
+import { isFile } from '../../bytes/disk/directory.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { assertNotCrlf } from '../../check/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
-import { type Finding, ToolError } from '../../errors.ts';
 import type { ClusterMatch, Layer, VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
+import { type Finding, ToolError } from '../../errors.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import type { Context } from '../context.ts';
 import {

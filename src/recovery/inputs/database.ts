@@ -1,22 +1,22 @@
 /** A database file or a backup that may be damaged, truncated or on a failing disk. */
 import { fstatSync } from 'node:fs';
-import { BadSectors } from '../../bytes/bad-sectors.ts';
-import { plural } from '../../bytes/humanize.ts';
-import { compareBytes } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
-import { startSha256 } from '../../bytes/sha256.ts';
-import { FileSource, readAt, type Source } from '../../bytes/source.ts';
-import { assertUndamaged } from '../../state/base.ts';
+import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
+import { FileSource, readAt, type Source } from '../../bytes/disk/source.ts';
+import { startSha256 } from '../../bytes/hash/sha256.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
+import { assertUndamaged } from '../../state/base.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { RecordOrigin } from '../pages/found-record.ts';
-import type { SurvivingWal } from './merged-wal.ts';
 import { findMisplacedMeta, guessPageSize, ignoreDamage, scanRoots } from '../pages/page-scan.ts';
 import { readLeaves, type TreeLeaves } from '../pages/tree-leaves.ts';
 import { readStateTree, type StateTree } from '../pages/tree.ts';
+import type { SurvivingWal } from './merged-wal.ts';
 
 /** The WAL of the directory that holds a database. */
 export interface OwnWal {

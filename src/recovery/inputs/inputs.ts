@@ -1,31 +1,31 @@
 /** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { BadSectors } from '../../bytes/bad-sectors.ts';
-import { isFile, isThere, listNames } from '../../bytes/directory.ts';
-import { plural } from '../../bytes/humanize.ts';
-import { ascending } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
-import { fingerprintOf } from '../../member/fingerprint.ts';
-import { scanWal } from '../../member/wal-reading.ts';
+import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
+import { isFile, isThere, listNames } from '../../bytes/disk/directory.ts';
+import { openFile } from '../../bytes/disk/source.ts';
+import { ascending } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { openFile } from '../../bytes/source.ts';
 import { type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
-import { listSegments, type Segment } from '../../format/wal/reader.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
+import { listSegments, type Segment } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { changedWhileRead } from '../../store/database.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import type { Origin } from '../../store/schema/origin.ts';
-import { describeV2Keys } from '../../member/v2-data.ts';
 import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
-import { SurvivingDatabase } from './database.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
+import { fingerprintOf } from '../../member/fingerprint.ts';
+import { describeV2Keys } from '../../member/v2-data.ts';
+import { scanWal } from '../../member/wal-reading.ts';
+import { changedWhileRead } from '../../store/database.ts';
+import type { Origin } from '../../store/schema/origin.ts';
 import type { Loss } from '../losses.ts';
-import type { SurvivingWal } from './merged-wal.ts';
 import { differentHistories } from '../pages/record-set.ts';
+import { SurvivingDatabase } from './database.ts';
+import type { SurvivingWal } from './merged-wal.ts';
 import { compareWals } from './shared-history.ts';
 
 /** Bytes after the last record that must be readable to show that no record follows. */

@@ -1,8 +1,8 @@
 /** References to the records of bucket `key` that a salvage has found, and a view that reads them. */
-import type { BadSectors } from '../../bytes/bad-sectors.ts';
-import { READ_UNIT } from '../../bytes/bad-sectors.ts';
-import { compareBytes } from '../../bytes/order.ts';
-import { readAt, type Source } from '../../bytes/source.ts';
+import type { BadSectors } from '../../bytes/disk/bad-sectors.ts';
+import { READ_UNIT } from '../../bytes/disk/bad-sectors.ts';
+import { readAt, type Source } from '../../bytes/disk/source.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';

@@ -1,6 +1,6 @@
 /** Reads the pages of a database file in file order, without meta pages or parents. Free pages are included. */
-import type { Pacer } from '../../bytes/pacer.ts';
-import { readAt, type Source } from '../../bytes/source.ts';
+import { readAt, type Source } from '../../bytes/disk/source.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError } from '../../errors.ts';
 import {
   ELEMENT_SIZE,

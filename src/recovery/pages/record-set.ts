@@ -2,12 +2,12 @@
  * Merges the records that a salvage finds in trees, free pages and WALs. A record never changes after it was written,
  * so any intact copy of a revision is as good as the original.
  */
-import { compareBytes } from '../../bytes/order.ts';
-import type { Source } from '../../bytes/source.ts';
+import type { Source } from '../../bytes/disk/source.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { RefusedError } from '../../errors.ts';
+import { includesRevision, type RevisionRange, subtractRanges } from '../ranges.ts';
 import { comparePositions, type FoundRecord, partitionPoint, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
-import { includesRevision, type RevisionRange, subtractRanges } from '../ranges.ts';
 import type { TreeLeaves } from './tree-leaves.ts';
 import type { StateTree } from './tree.ts';
 

@@ -1,12 +1,12 @@
 /** Collects the records that the tree of bucket `key` leads to. */
-import type { Pacer } from '../../bytes/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { Finding } from '../../errors.ts';
 import { PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
+import { appendRange, type RevisionRange } from '../ranges.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
-import { appendRange, type RevisionRange } from '../ranges.ts';
 import type { StateTree } from './tree.ts';
 
 export interface TreeLeaves {

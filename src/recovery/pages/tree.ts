@@ -1,6 +1,6 @@
 /** One state of a database file, as a root page describes it: its small buckets and its position in the history. */
-import type { Pacer } from '../../bytes/pacer.ts';
-import type { Source } from '../../bytes/source.ts';
+import type { Source } from '../../bytes/disk/source.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { walkDatabase } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import type { FindingSink } from '../../errors.ts';

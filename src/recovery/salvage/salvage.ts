@@ -6,7 +6,7 @@
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
  * 4. `mend.ts` makes the history consistent.
  */
-import type { Pacer } from '../../bytes/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { canFollow, findPins, type Pin } from '../../state/rebuild/anchors.ts';
 import { retrace } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
@@ -17,16 +17,16 @@ import { RecordView } from '../../store/mvcc/record.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import type { SurvivingDatabase } from '../inputs/database.ts';
-import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from '../pages/found-record.ts';
-import type { Loss } from '../losses.ts';
-import { lostRevisions, mend, type Mended, unknownRevisions } from './repair-history.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
+import type { Loss } from '../losses.ts';
+import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from '../pages/found-record.ts';
 import { scanRecords, scanRoots } from '../pages/page-scan.ts';
-import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../ranges.ts';
 import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
-import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
+import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../ranges.ts';
+import { lostRevisions, mend, type Mended, unknownRevisions } from './repair-history.ts';
+import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
 
 export interface SalvageJob {
   /** The databases, newest first. */

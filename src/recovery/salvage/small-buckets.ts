@@ -1,5 +1,5 @@
 /** Assembles all buckets except `key` for a salvage, each from the newest tree in which it is undamaged. */
-import { plural } from '../../bytes/humanize.ts';
+import { plural } from '../../bytes/text/humanize.ts';
 import { CorruptError } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';

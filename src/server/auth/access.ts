@@ -5,7 +5,6 @@
  */
 import type { RequestName } from '../../format/proto/request.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
-import type { Call } from '../transport/handler-types.ts';
 import {
   Principal,
   type Authority,
@@ -15,6 +14,7 @@ import {
   stale,
 } from '../../store/apply/permissions.ts';
 import { etcdError } from '../rpc-errors.ts';
+import type { Call } from '../transport/handler-types.ts';
 import type { AccessStats } from './access-stats.ts';
 import type { AuthInfo, TokenProvider, TokenVerdict } from './tokens.ts';
 

@@ -1,5 +1,5 @@
 /** Checks that the server can enforce the users and roles stored in its data. */
-import { pathArgument } from '../../bytes/shell.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { RefusedError } from '../../errors.ts';
 import type { Users } from '../../store/apply/users.ts';
 

@@ -1,6 +1,6 @@
 /** The permission that each method requires before it runs. etcd v3.6 server/etcdserver/api/v3rpc. */
-import type { Methods, StreamHandler, UnaryHandler } from '../transport/handler-types.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';
+import type { Methods, StreamHandler, UnaryHandler } from '../transport/handler-types.ts';
 import type { Access, Caller } from './access.ts';
 
 /**

@@ -10,8 +10,8 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { parseDuration } from '../../bytes/duration.ts';
-import { ioError } from '../../bytes/io-error.ts';
+import { ioError } from '../../bytes/disk/io-error.ts';
+import { parseDuration } from '../../bytes/text/duration.ts';
 import { UsageError } from '../../errors.ts';
 
 interface KeyKind {

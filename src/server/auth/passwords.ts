@@ -7,14 +7,14 @@
  * The thread starts with the first job, does not keep the process alive, and is restarted if it dies.
  */
 import type { Worker } from 'node:worker_threads';
-import { spawnWorker } from '../../bytes/embedded.ts';
+import { spawnWorker } from '../../bytes/work/embedded.ts';
 import { ToolError } from '../../errors.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { type Clock, MONOTONIC_CLOCK } from '../clock.ts';
 import { etcdError } from '../rpc-errors.ts';
 import { type BcryptHash, bcryptCostOf, hasDigest, parseHash, PASSWORD_BYTES_MAX } from './bcrypt.ts';
-import { Turns } from './turns.ts';
 import type { PasswordAnswer, PasswordRequest } from './password-worker.ts';
+import { Turns } from './turns.ts';
 
 const DEFAULT_PENDING_MAX = 128;
 /** Fraction of the queue that one user may occupy. */

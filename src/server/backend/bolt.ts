@@ -2,20 +2,20 @@
  * A writable backend in a bbolt file. If the disk is full, a commit changes nothing, and the next commit writes the
  * same changes again.
  */
-import { entryAt } from '../../bytes/directory.ts';
-import type { Disk } from '../../bytes/disk.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { FileSource } from '../../bytes/source.ts';
-import type { StagedFile } from '../../bytes/staging.ts';
+import { entryAt } from '../../bytes/disk/directory.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { FileSource } from '../../bytes/disk/source.ts';
+import type { StagedFile } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { assertPair } from '../../format/bolt/transaction.ts';
 import { BoltEditor } from '../../format/bolt/tx.ts';
-import { BUCKETS } from '../../store/schema/buckets.ts';
 import type { Pair, ScanRange } from '../../store/backend/backend.ts';
-import { BufferedBackend } from './buffered-backend.ts';
 import type { Changes } from '../../store/backend/changes.ts';
+import { invalidateAfter } from '../../store/backend/replaced-file.ts';
+import { BUCKETS } from '../../store/schema/buckets.ts';
+import { BufferedBackend } from './buffered-backend.ts';
 import { makeDatabase, stagePacked } from './database-file.ts';
 import type { Engine } from './engine.ts';
-import { invalidateAfter } from '../../store/backend/replaced-file.ts';
 import { StateSource } from './state-source.ts';
 import { FileView } from './views.ts';
 

@@ -4,11 +4,11 @@
  */
 import { isSea } from 'node:sea';
 import type { ClassicLevel } from 'classic-level';
-import { listNames } from '../../bytes/directory.ts';
-import type { Disk } from '../../bytes/disk.ts';
-import { ioError } from '../../bytes/io-error.ts';
-import { Pacer } from '../../bytes/pacer.ts';
-import { stageDirectory } from '../../bytes/staging.ts';
+import { listNames } from '../../bytes/disk/directory.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { ioError } from '../../bytes/disk/io-error.ts';
+import { stageDirectory } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, RefusedError, ToolError, UnsupportedError } from '../../errors.ts';
 import { dropCutEdit, type LevelRow, LevelView } from '../../store/backend/level-files.ts';
 

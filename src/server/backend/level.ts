@@ -5,17 +5,12 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk.ts';
-import { latin1 } from '../../bytes/order.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { latin1 } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
 import { assertPair } from '../../format/bolt/transaction.ts';
-import { BUCKETS } from '../../store/schema/buckets.ts';
 import type { DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';
-import type { HeldLock } from './bolt.ts';
-import { BufferedBackend } from './buffered-backend.ts';
 import { Changes } from '../../store/backend/changes.ts';
-import type { Engine } from './engine.ts';
-import { LevelDatabase, type Operation } from './level-database.ts';
 import {
   decodeValue,
   encodeBucket,
@@ -24,6 +19,11 @@ import {
   LevelView,
 } from '../../store/backend/level-files.ts';
 import { LARGE_BUCKETS, RowCounts } from '../../store/backend/row-counts.ts';
+import { BUCKETS } from '../../store/schema/buckets.ts';
+import type { HeldLock } from './bolt.ts';
+import { BufferedBackend } from './buffered-backend.ts';
+import type { Engine } from './engine.ts';
+import { LevelDatabase, type Operation } from './level-database.ts';
 import { RowsView } from './views.ts';
 
 /** Size of the overlay at which the view is reopened. */

@@ -1,9 +1,9 @@
 /** Reads one message or a stream of messages from an HTTP request body. */
 import type { Message } from '../../format/proto/field.ts';
 import { MessageSizeError } from '../../rpc/framing.ts';
-import { LateRequestError } from '../transport/http2-request.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { type HttpRequest, limitBody } from '../monitor/http-exchange.ts';
+import { LateRequestError } from '../transport/http2-request.ts';
 import { messageFromJson } from './from-json.ts';
 import { JsonCutter } from './json-cutter.ts';
 

@@ -2,12 +2,12 @@
  * Adapts HTTP requests to the call interface that services use. A call ends when it is answered, the client
  * disconnects, its deadline passes or the server shuts down. Later results are ignored.
  */
-import { type Meter, type Steps, type Work } from '../../bytes/steps.ts';
+import { type Meter, type Steps, type Work } from '../../bytes/work/steps.ts';
 import type { Message } from '../../format/proto/field.ts';
-import { type Call, inTurns, type Stream } from '../transport/handler-types.ts';
+import { jsonInSteps, jsonOf } from '../../format/proto/to-json.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { HttpResponse } from '../monitor/http-exchange.ts';
-import { jsonInSteps, jsonOf } from '../../format/proto/to-json.ts';
+import { type Call, inTurns, type Stream } from '../transport/handler-types.ts';
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
 

@@ -4,10 +4,10 @@
  * fields.
  */
 import type { Field, Message } from '../../format/proto/field.ts';
+import { messageOf, type NamedField, jsonNamesOf } from '../../format/proto/json-names.ts';
 import type { Token } from '../../format/proto/json-tokens.ts';
 import { DEPTH_MAX } from '../../format/proto/wire.ts';
 import { JsonReader, protoError } from './json-reader.ts';
-import { messageOf, type NamedField, jsonNamesOf } from '../../format/proto/json-names.ts';
 import { decodeBase64Field, integerOf } from './json-scalars.ts';
 
 type Loose = Record<string, unknown>;

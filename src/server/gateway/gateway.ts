@@ -4,11 +4,11 @@
  */
 import { posix } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import type { Method, MethodTable } from '../transport/methods.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import type { ServerLog } from '../log.ts';
 import { fail, type HttpRequest, type HttpResponse, takeBody } from '../monitor/http-exchange.ts';
+import type { Method, MethodTable } from '../transport/methods.ts';
 import { JsonInbox, readMessage } from './body.ts';
 import { type GatewayCall, GatewayStream, GatewayUnary, OneMessage } from './call.ts';
 import { errorBody, errorLine, httpCodeOf, isFirstGateway, noMethod, noRoute } from './errors.ts';

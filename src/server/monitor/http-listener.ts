@@ -1,11 +1,11 @@
 /** An HTTP/1.1-only listener for `--listen-metrics-urls` and `--listen-client-http-urls`. */
 import type { AddressInfo } from 'node:net';
 import { ToolError } from '../../errors.ts';
+import { listenTarget, removeStaleSocket } from '../listen-target.ts';
 import { Http1Server } from '../transport/http1.ts';
 import { DEFAULT_LIMITS, type Limits } from '../transport/limits.ts';
 import { ServerStats } from '../transport/stats.ts';
 import type { EndpointHandler } from './http-exchange.ts';
-import { listenTarget, removeStaleSocket } from '../listen-target.ts';
 
 export interface HttpListener {
   /** URL with the port that was actually bound. */

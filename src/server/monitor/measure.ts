@@ -2,7 +2,9 @@
  * Middleware that counts calls, statuses, messages, bytes and durations. It allocates nothing for a synchronous call,
  * and one promise and two closures for an asynchronous call.
  */
-import type { Work } from '../../bytes/steps.ts';
+import type { Work } from '../../bytes/work/steps.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
+import type { ServerLog } from '../log.ts';
 import {
   type Call,
   inTurns,
@@ -11,8 +13,6 @@ import {
   type StreamHandler,
   type UnaryHandler,
 } from '../transport/handler-types.ts';
-import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { ServerLog } from '../log.ts';
 import { Histogram } from './histogram.ts';
 
 type CallType = 'unary' | 'client_stream' | 'server_stream' | 'bidi_stream';

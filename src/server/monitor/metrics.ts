@@ -4,9 +4,9 @@
  */
 import { Counter, Gauge, Histogram as Exposed, Registry } from 'prom-client';
 import { formatId } from '../../format/ids.ts';
+import { STATUS } from '../../rpc/status.ts';
 import type { Limits } from '../transport/limits.ts';
 import type { HandshakeStats } from '../transport/secure.ts';
-import { STATUS } from '../../rpc/status.ts';
 import { type Durations, type Histogram } from './histogram.ts';
 import type { CallStats, MethodStats } from './measure.ts';
 import { addOwn } from './own-metrics.ts';

@@ -3,8 +3,8 @@
  * Histogram buckets match etcd's.
  */
 import type { RequestName } from '../../format/proto/request.ts';
-import { ServerStats } from '../transport/stats.ts';
 import { AccessStats } from '../auth/access-stats.ts';
+import { ServerStats } from '../transport/stats.ts';
 import { doublingBounds, Durations, Histogram } from './histogram.ts';
 
 /** Returns a histogram of seconds, from 1 ms to 8 s. */

@@ -4,9 +4,9 @@ import type { Version } from '../../store/schema/buckets.ts';
 import { formatFull } from '../../store/schema/migrate.ts';
 import type { Core } from '../core.ts';
 import { releaseOf } from '../emulation.ts';
-import type { ActiveAlarm, ServerView } from './server-view.ts';
 import type { Services } from '../services.ts';
 import { clusterVersionOf, storedVersionOf } from '../versions.ts';
+import type { ActiveAlarm, ServerView } from './server-view.ts';
 import type { RequestStats } from './stats.ts';
 
 interface ViewOptions {

@@ -3,13 +3,13 @@
  * in a temporary file, and are never committed to the input.
  */
 import { tmpdir } from 'node:os';
-import type { Disk } from '../../bytes/disk.ts';
-import { type Source, prefixOf } from '../../bytes/source.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { type Source, prefixOf } from '../../bytes/disk/source.ts';
 import type { Backend, DurableBackend, DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';
-import { copyOfRows } from '../backend/rows-copy.ts';
-import { FileView, RowsView } from '../backend/views.ts';
 import type { Database } from '../../store/database.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
+import { copyOfRows } from '../backend/rows-copy.ts';
+import { FileView, RowsView } from '../backend/views.ts';
 import { readOnlyError } from '../rpc-errors.ts';
 
 type Sizes = Pick<DurableBackend, 'sizeBytes' | 'inUseBytes'>;

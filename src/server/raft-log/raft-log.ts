@@ -6,17 +6,17 @@
  * Source: etcd v3.6 server/storage/wal/wal.go, storage.go.
  */
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk.ts';
-import { removeTree, stageDirectory } from '../../bytes/staging.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { removeTree, stageDirectory } from '../../bytes/disk/staging.ts';
 import { ToolError } from '../../errors.ts';
 import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
-import { type EntryInput, FrameBuffer, type FrameMark } from './frames.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
-import type { Version } from '../../store/schema/buckets.ts';
 import { type RaftSnapshot, saveSnapFile, snapPath, zerosOf } from '../../member/snap-file.ts';
+import type { Version } from '../../store/schema/buckets.ts';
 import type { ServerLog } from '../log.ts';
+import { type EntryInput, FrameBuffer, type FrameMark } from './frames.ts';
 import { purgeLog, type Purged } from './purge.ts';
 import { SegmentFile } from './segment-file.ts';
 

@@ -8,15 +8,15 @@ import type { MessageInit, Message } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { Value } from '../../format/proto/message.ts';
 import type { RequestName } from '../../format/proto/request.ts';
-import type { Call, Methods, UnaryHandler } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
+import type { Version } from '../../store/schema/buckets.ts';
 import type { AccessStats } from '../auth/access-stats.ts';
 import type { Access } from '../auth/access.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/tokens.ts';
 import type { Core } from '../core.ts';
-import type { Version } from '../../store/schema/buckets.ts';
 import { etcdError } from '../rpc-errors.ts';
+import type { Call, Methods, UnaryHandler } from '../transport/handler-types.ts';
 import { unary } from './method.ts';
 
 export interface AuthServiceOptions {

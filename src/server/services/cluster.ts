@@ -2,7 +2,7 @@
  * The Cluster service of a cluster with one voter. etcd v3.6 server/etcdserver/api/v3rpc/member.go and
  * server/etcdserver/server.go.
  */
-import { ascending } from '../../bytes/order.ts';
+import { ascending } from '../../bytes/memory/order.ts';
 import {
   memberAddRequest,
   memberAddResponse,
@@ -18,11 +18,11 @@ import {
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import { encodeMember, type Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
-import type { Methods } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import { etcdError, readOnlyError } from '../rpc-errors.ts';
+import type { Methods } from '../transport/handler-types.ts';
 import { areMemberUrls } from './member-urls.ts';
 import { unary } from './method.ts';
 

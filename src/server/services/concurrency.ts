@@ -2,7 +2,7 @@
  * The FIFO queue behind locks and elections. Each contender is a key `name/lease`, and the oldest key wins. etcd v3.6
  * client/v3/concurrency, which the server runs on behalf of its clients.
  */
-import { ascending, prefixEnd } from '../../bytes/order.ts';
+import { ascending, prefixEnd } from '../../bytes/memory/order.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader, TxnResponse } from '../../format/proto/kvpb.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
@@ -13,15 +13,15 @@ import {
   type RequestOp,
   type TxnRequest,
 } from '../../format/proto/rpcpb.ts';
-import type { Call } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { costOf } from '../../store/apply/quota.ts';
 import type { Head, KeyRange, Stored } from '../../store/mvcc/key-values.ts';
 import type { Access, Caller } from '../auth/access.ts';
 import type { Applied, Core } from '../core.ts';
+import { rpcErrorOf } from '../rpc-errors.ts';
+import type { Call } from '../transport/handler-types.ts';
 import type { KeyNotifier } from './key-notifier.ts';
 import { freshLeaseId } from './lease-ids.ts';
-import { rpcErrorOf } from '../rpc-errors.ts';
 
 /** TTL in seconds of the lease granted when a client supplies none. */
 const SESSION_TTL = 60n;

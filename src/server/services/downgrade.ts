@@ -11,11 +11,11 @@ import {
 } from '../../format/proto/maintenance-service.ts';
 import type { Value } from '../../format/proto/message.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { UnaryHandler } from '../transport/handler-types.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import { formatFull, formatMinor, type MinorVersion, parseVersion } from '../../store/schema/migrate.ts';
 import type { Core } from '../core.ts';
 import { etcdError, rpcErrorOf } from '../rpc-errors.ts';
+import type { UnaryHandler } from '../transport/handler-types.ts';
 import { clusterVersionOf, downgradeOf, setStorageVersion } from '../versions.ts';
 import { unary } from './method.ts';
 

@@ -3,14 +3,14 @@ import * as messages from '../../format/proto/concurrency-services.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { Value } from '../../format/proto/message.ts';
-import type { Call, Methods, Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import { Acting, clientError, Contest, type ContestOptions, type Stake } from './concurrency.ts';
 import type { Core } from '../core.ts';
 import { etcdError } from '../rpc-errors.ts';
+import type { Call, Methods, Stream } from '../transport/handler-types.ts';
+import { Acting, clientError, Contest, type ContestOptions, type Stake } from './concurrency.ts';
 import type { KeyNotifier } from './key-notifier.ts';
-import { Waker } from './waker.ts';
 import { sendWaiting, serverStream, unary } from './method.ts';
+import { Waker } from './waker.ts';
 
 const PATH = '/v3electionpb.Election/';
 

@@ -7,10 +7,10 @@ import {
   healthCheckResponse,
   SERVING_STATUS,
 } from '../../format/proto/concurrency-services.ts';
-import type { Methods, Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import { Waker } from './waker.ts';
+import type { Methods, Stream } from '../transport/handler-types.ts';
 import { sendWaiting, serverStream, unary } from './method.ts';
+import { Waker } from './waker.ts';
 
 type ServingStatus = (typeof SERVING_STATUS)[keyof typeof SERVING_STATUS];
 

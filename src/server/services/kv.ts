@@ -3,7 +3,7 @@
  * current. A large read runs in slices, at the revision of its first slice.
  * etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
  */
-import type { Meter, Steps } from '../../bytes/steps.ts';
+import type { Meter, Steps } from '../../bytes/work/steps.ts';
 import {
   compactionResponse,
   type DeleteRangeResponse,
@@ -23,13 +23,13 @@ import {
   type TxnRequest,
   txnRequest,
 } from '../../format/proto/rpcpb.ts';
-import { type Call, inTurns, type Methods } from '../transport/handler-types.ts';
 import { costOf } from '../../store/apply/quota.ts';
 import { readRange } from '../../store/apply/range.ts';
 import { readTxn } from '../../store/apply/txn.ts';
 import { type Access, type Caller } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import type { RequestStats } from '../monitor/stats.ts';
+import { type Call, inTurns, type Methods } from '../transport/handler-types.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
 import { encodeRange, encodeRanges } from './read-replies.ts';

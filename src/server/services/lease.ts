@@ -10,11 +10,11 @@ import {
   leaseTimeToLiveResponse,
 } from '../../format/proto/lease-service.ts';
 import { leaseGrantRequest, type LeaseGrantRequest, leaseRevokeRequest } from '../../format/proto/rpcpb.ts';
-import type { Methods } from '../transport/handler-types.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
-import { freshLeaseId } from './lease-ids.ts';
 import type { Lessor } from '../lessor.ts';
+import type { Methods } from '../transport/handler-types.ts';
+import { freshLeaseId } from './lease-ids.ts';
 import { decodeRequest, sendWaiting, stream, unary } from './method.ts';
 
 /** Estimated size of a stored lease in bytes, used for the quota check. */

@@ -6,11 +6,11 @@ import {
   unlockResponse,
 } from '../../format/proto/concurrency-services.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
-import type { Methods } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import { Acting, clientError, Contest, type ContestOptions, type Entered } from './concurrency.ts';
 import type { Core } from '../core.ts';
 import { etcdError } from '../rpc-errors.ts';
+import type { Methods } from '../transport/handler-types.ts';
+import { Acting, clientError, Contest, type ContestOptions, type Entered } from './concurrency.ts';
 import { unary } from './method.ts';
 
 const NOTHING = new Uint8Array();

@@ -1,5 +1,5 @@
 /** The Maintenance service. etcd v3.6 server/etcdserver/api/v3rpc/maintenance.go. */
-import { Pacer } from '../../bytes/pacer.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { hashKvRequest } from '../../format/proto/kvpb.ts';
 import {
@@ -23,15 +23,15 @@ import {
   type AlarmRequest,
   alarmRequest,
 } from '../../format/proto/rpcpb.ts';
-import type { Call, Methods } from '../transport/handler-types.ts';
 import type { DurableView } from '../../store/backend/backend.ts';
 import { hashDatabase } from '../../store/database-hash.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
-import { etcdError, readOnlyError } from '../rpc-errors.ts';
 import { DiskStats } from '../monitor/stats.ts';
+import { etcdError, readOnlyError } from '../rpc-errors.ts';
+import type { Call, Methods } from '../transport/handler-types.ts';
 import { downgradeOf, storageVersionOf } from '../versions.ts';
 import { downgradeHandler } from './downgrade.ts';
 import { unary } from './method.ts';

@@ -2,9 +2,9 @@
 import { CorruptError } from '../../errors.ts';
 import type { MessageInit, Message } from '../../format/proto/field.ts';
 import { hasNonUtf8Text } from '../../format/proto/message.ts';
-import type { Call, Stream, StreamHandler, UnaryHandler } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';
+import type { Call, Stream, StreamHandler, UnaryHandler } from '../transport/handler-types.ts';
 
 type Answer<A> = MessageInit<A> | Uint8Array;
 

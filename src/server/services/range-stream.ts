@@ -2,11 +2,10 @@
  * `KV.RangeStream` of etcd 3.7: the answer to a range in chunks, all read at one revision.
  * Source: etcd v3.7 server/etcdserver/v3_server.go, api/v3rpc/key.go.
  */
-import type { Steps } from '../../bytes/steps.ts';
+import type { Steps } from '../../bytes/work/steps.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { type RangeResponse, rangeStreamResponse, type ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER } from '../../format/proto/rpcpb.ts';
-import { inTurns, type Methods } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { planOf } from '../../store/apply/range-plan.ts';
 import { type ReadContext, readRange } from '../../store/apply/range.ts';
@@ -16,6 +15,7 @@ import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import type { RequestStats } from '../monitor/stats.ts';
+import { inTurns, type Methods } from '../transport/handler-types.ts';
 import { checkRange } from './kv-checks.ts';
 import { sendWaiting, serverStream } from './method.ts';
 

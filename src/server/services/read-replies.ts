@@ -2,11 +2,11 @@
  * Encodes the responses to reads in steps. A large response is copied once, into a buffer of its exact size. The bytes
  * are the same as those of the field tables.
  */
-import type { Meter, Steps } from '../../bytes/steps.ts';
-import { Writer } from '../../bytes/writer.ts';
+import { Writer } from '../../bytes/memory/writer.ts';
+import type { Meter, Steps } from '../../bytes/work/steps.ts';
 import { type RangeResponse, rangeResponse, type TxnResponse, txnResponse } from '../../format/proto/kvpb.ts';
-import { takeReplyBuffer } from '../transport/reply-buffers.ts';
 import { valueFieldSize } from '../../store/mvcc/key-value.ts';
+import { takeReplyBuffer } from '../transport/reply-buffers.ts';
 
 /** Tags of `RangeResponse.kvs`, `TxnResponse.responses` and `ResponseOp.response_range`. */
 const TAG = { kvs: 0x12, responses: 0x1a, responseRange: 0x0a } as const;

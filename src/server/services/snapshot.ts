@@ -3,12 +3,12 @@
  * server/etcdserver/api/v3rpc/maintenance.go.
  */
 import { createHash } from 'node:crypto';
-import { Pacer } from '../../bytes/pacer.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { snapshotRequest, snapshotResponse } from '../../format/proto/maintenance-service.ts';
-import type { Stream, StreamHandler } from '../transport/handler-types.ts';
 import type { FileStream } from '../../store/backend/backend.ts';
 import type { Core } from '../core.ts';
 import type { DiskStats } from '../monitor/stats.ts';
+import type { Stream, StreamHandler } from '../transport/handler-types.ts';
 import { storedVersionOf } from '../versions.ts';
 import { sendWaiting, serverStream } from './method.ts';
 

@@ -2,7 +2,7 @@
  * Handles one stream of the Watch service. Only a limited amount of data is buffered for a slow client. Once the client
  * catches up, the watch hub reads the remaining events from the store again.
  */
-import { latin1 } from '../../bytes/order.ts';
+import { latin1 } from '../../bytes/memory/order.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import {
@@ -13,13 +13,13 @@ import {
   type WatchResponse,
   watchResponse,
 } from '../../format/proto/watchpb.ts';
-import type { Stream } from '../transport/handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { EventBatch } from '../watch/event-batch.ts';
-import type { Subscriber, Watcher, WatchHub, WatchOptions } from '../watch/watch.ts';
 import type { Access, Caller } from '../auth/access.ts';
 import type { WatchStats } from '../monitor/stats.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';
+import type { Stream } from '../transport/handler-types.ts';
+import type { EventBatch } from '../watch/event-batch.ts';
+import type { Subscriber, Watcher, WatchHub, WatchOptions } from '../watch/watch.ts';
 import type { WatchFrames } from './watch-frames.ts';
 import type { WatchClock } from './watch.ts';
 

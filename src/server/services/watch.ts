@@ -2,14 +2,14 @@
  * The Watch service: watchers of one client multiplexed on a stream. Behaviour: etcd v3.6
  * server/etcdserver/api/v3rpc/watch.go.
  */
-import type { Access } from '../auth/access.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
-import type { Methods } from '../transport/handler-types.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import type { WatchedKeys } from '../watch/events.ts';
 import type { KeyValues } from '../../store/mvcc/key-values.ts';
-import { WatchHub } from '../watch/watch.ts';
+import type { Access } from '../auth/access.ts';
 import { WatchStats } from '../monitor/stats.ts';
+import type { Methods } from '../transport/handler-types.ts';
+import type { WatchedKeys } from '../watch/events.ts';
+import { WatchHub } from '../watch/watch.ts';
 import { WatchFrames } from './watch-frames.ts';
 import { WatchSession } from './watch-session.ts';
 

@@ -9,10 +9,10 @@ import type { DurableBackend } from '../../store/backend/backend.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
+import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
 import type { MemberPaths, OpenMemberOptions, StartedMember } from './member-options.ts';
 import { confStateOf } from './membership.ts';
 import { applyOwn, batchOf, NO_OP, OwnEntries } from './own-entries.ts';
-import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
 import { RequestIds } from './request-ids.ts';
 
 const DEFAULT_VERSION: Version = '3.6';

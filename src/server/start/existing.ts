@@ -3,27 +3,27 @@
  * directory is rejected before anything is modified. etcd v3.6 server/etcdserver/bootstrap.go, raft.go. See
  * `member/replay.ts` for the entries that are applied.
  */
-import type { Disk } from '../../bytes/disk.ts';
-import { cannotRebuild } from '../../state/base.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
-import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
+import { assertContinues } from '../../member/replay.ts';
+import type { MemberFiles } from '../../member/startup-files.ts';
+import { isNewer } from '../../member/upgrade.ts';
+import { cannotRebuild } from '../../state/base.ts';
 import { Applier } from '../../store/apply/applier.ts';
+import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { Users } from '../../store/apply/users.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
 import { KeyValues } from '../../store/mvcc/key-values.ts';
-import { assertContinues } from '../../member/replay.ts';
 import { compareVersions, type Version, VERSIONS } from '../../store/schema/buckets.ts';
 import { parseVersion } from '../../store/schema/migrate.ts';
-import { isNewer } from '../../member/upgrade.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
-import { repairLog } from './log-repair.ts';
-import type { MemberFiles } from '../../member/startup-files.ts';
-import type { OpenMemberOptions, StartedMember } from './member-options.ts';
+import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
 import { changesToOneMember, sayWhatIsDropped } from './forced.ts';
+import { repairLog } from './log-repair.ts';
+import type { OpenMemberOptions, StartedMember } from './member-options.ts';
 import { confStateOf } from './membership.ts';
 import { applyOwn, batchOf, NO_OP, OwnEntries } from './own-entries.ts';
-import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
 import { RequestIds } from './request-ids.ts';
 
 const NEWEST = parseVersion(VERSIONS.at(-1)!)!;

@@ -3,18 +3,18 @@
  * dropped and logged. The other members are removed through WAL entries, so that later readers see the change. etcd
  * v3.6 server/etcdserver/bootstrap.go, server/storage/util.go.
  */
-import { ascending } from '../../bytes/order.ts';
+import { ascending } from '../../bytes/memory/order.ts';
 import { RefusedError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
+import type { MemberFiles } from '../../member/startup-files.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import type { ServerLog } from '../log.ts';
-import type { MemberFiles } from '../../member/startup-files.ts';
 import { namesOf } from './membership.ts';
 import type { EntryBody, OwnEntries } from './own-entries.ts';
 

@@ -3,9 +3,9 @@
  * etcd v3.6 server/storage/wal/repair.go.
  */
 import { existsSync } from 'node:fs';
-import type { Disk } from '../../bytes/disk.ts';
-import { openFile } from '../../bytes/source.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { openFile } from '../../bytes/disk/source.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { ServerLog } from '../log.ts';
 
 const SEGMENT_MODE = 0o600;

@@ -1,12 +1,12 @@
 /** Options and results for opening a member's directory. */
-import type { Disk } from '../../bytes/disk.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { Applier, ApplierOptions } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import type { BoltOptions } from '../backend/bolt.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import type { Version } from '../../store/schema/buckets.ts';
+import type { BoltOptions } from '../backend/bolt.ts';
 import type { ServerLog } from '../log.ts';
 import type { LogStats, RaftLog } from '../raft-log/raft-log.ts';
 import type { RequestIds } from './request-ids.ts';

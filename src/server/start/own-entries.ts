@@ -9,11 +9,11 @@ import { encodeMember, type Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import { v2Request } from '../../format/proto/v2pb.ts';
-import type { EntryInput } from '../raft-log/frames.ts';
 import { VERSION_PATH } from '../../member/cluster-log.ts';
-import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import { zerosOf } from '../../member/snap-file.ts';
 import type { Applier } from '../../store/apply/applier.ts';
+import { compareVersions, type Version } from '../../store/schema/buckets.ts';
+import type { EntryInput } from '../raft-log/frames.ts';
 import type { OwnBatch } from '../raft-log/raft-log.ts';
 import type { RequestIds } from './request-ids.ts';
 

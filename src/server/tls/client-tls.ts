@@ -1,7 +1,7 @@
 /** Builds the TLS state that all secure listeners share. */
-import type { Disk } from '../../bytes/disk.ts';
-import type { HandshakeStats } from '../transport/secure.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
 import type { ServerLog } from '../log.ts';
+import type { HandshakeStats } from '../transport/secure.ts';
 import { Certificates, type KeyPair, readKeyPair } from './certificates.ts';
 import { missingCipherSuites } from './cipher-suites.ts';
 import { Revocations } from './revocation.ts';

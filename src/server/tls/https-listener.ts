@@ -1,12 +1,12 @@
 /** An HTTPS listener for HTTP/1.1 and HTTP/2 without gRPC, like Go's net/http. All client port limits apply. */
-import { startRpcServer } from '../transport/http2-server.ts';
-import type { Limits } from '../transport/limits.ts';
-import type { SecureLayer } from '../transport/secure.ts';
-import type { ServerStats } from '../transport/stats.ts';
 import { listenTarget, removeStaleSocket } from '../listen-target.ts';
 import type { ServerLog } from '../log.ts';
 import type { HttpListener } from '../monitor/http-listener.ts';
 import type { HttpHandler } from '../monitor/http.ts';
+import { startRpcServer } from '../transport/http2-server.ts';
+import type { Limits } from '../transport/limits.ts';
+import type { SecureLayer } from '../transport/secure.ts';
+import type { ServerStats } from '../transport/stats.ts';
 
 /** Starts listening. Throws `server.listen` if the address cannot be bound. */
 export async function listenHttps(

@@ -12,9 +12,9 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls';
+import type { ServerLog } from '../log.ts';
 import { DEFAULT_LIMITS } from '../transport/limits.ts';
 import type { Deliver, HandshakeRefusal, HandshakeStats, SecureLayer } from '../transport/secure.ts';
-import type { ServerLog } from '../log.ts';
 import type { Certificates } from './certificates.ts';
 import { addressRefusal } from './client-address.ts';
 import { isForHost } from './names.ts';

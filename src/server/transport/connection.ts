@@ -9,9 +9,10 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { Work } from '../../bytes/steps.ts';
-import { type CallHeaders as Headers, type CallRefusal, isGrpc, refusalOf } from './call-headers.ts';
+import type { Work } from '../../bytes/work/steps.ts';
 import { encodeGrpcMessage } from '../../rpc/grpc-message.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
+import { type CallHeaders as Headers, type CallRefusal, isGrpc, refusalOf } from './call-headers.ts';
 import { answerHttp, type HttpHandler } from './http2-request.ts';
 import type { Limits } from './limits.ts';
 import type { MethodTable } from './methods.ts';
@@ -20,7 +21,6 @@ import { PingPolicy } from './ping-policy.ts';
 import { ResetBudget } from './reset-budget.ts';
 import { type CallHost, RESPONSE_HEADERS, type RpcLog } from './server-call.ts';
 import type { Refusal, ServerStats } from './stats.ts';
-import { RpcError, STATUS } from '../../rpc/status.ts';
 import { StreamCall } from './stream-call.ts';
 import { UnaryCall } from './unary-call.ts';
 

@@ -2,7 +2,7 @@
  * The interface between transports and services. Requests and replies are passed as bytes, so services do not depend on
  * HTTP and transports do not depend on message types.
  */
-import { runAtOnce, type Work } from '../../bytes/steps.ts';
+import { runAtOnce, type Work } from '../../bytes/work/steps.ts';
 
 /** The context of a call. Metadata names are lower-case, and the first value of a repeated name wins. */
 export interface Call {

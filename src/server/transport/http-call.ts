@@ -2,7 +2,7 @@
  * Memory accounting for a plain HTTP request. The incomplete request body and the unread response count towards the
  * memory limit of the connection, as they do for a gRPC call.
  */
-import type { Work } from '../../bytes/steps.ts';
+import type { Work } from '../../bytes/work/steps.ts';
 import type { Call } from './handler-types.ts';
 import type { OpenCall, OpenCalls } from './open-calls.ts';
 import { HARMLESS_BYTES } from './open-calls.ts';

@@ -4,9 +4,9 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { HttpCall } from './http-call.ts';
 import { countBrokenBodies, type HttpHandler } from './http2-request.ts';
 import type { Limits } from './limits.ts';
-import { HttpCall } from './http-call.ts';
 import { HARMLESS_BYTES, OpenCalls, SLOW_MS } from './open-calls.ts';
 import type { Refusal, ServerStats } from './stats.ts';
 

@@ -11,10 +11,10 @@ import {
 } from 'node:http2';
 import type { Readable } from 'node:stream';
 import { MessageSizeError } from '../../rpc/framing.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
 import { HttpCall } from './http-call.ts';
 import type { OpenCalls } from './open-calls.ts';
 import type { ServerStats } from './stats.ts';
-import { RpcError, STATUS } from '../../rpc/status.ts';
 
 /** Handler of an HTTP request. It must not throw. */
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void;

@@ -4,13 +4,13 @@
  */
 import type { Socket } from 'node:net';
 import { Connection } from './connection.ts';
+import type { Methods } from './handler-types.ts';
 import { Http1Server } from './http1.ts';
 import type { HttpHandler } from './http2-request.ts';
 import { DEFAULT_LIMITS, type Limits } from './limits.ts';
 import { MethodTable } from './methods.ts';
 import { HARMLESS_BYTES } from './open-calls.ts';
 import { type Listen, Port } from './port.ts';
-import type { Methods } from './handler-types.ts';
 import type { RpcLog } from './server-call.ts';
 import { ServerStats } from './stats.ts';
 

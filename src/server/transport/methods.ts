@@ -1,6 +1,6 @@
 /** Maps method paths to handlers. */
-import type { Methods, StreamHandler, UnaryHandler } from './handler-types.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
+import type { Methods, StreamHandler, UnaryHandler } from './handler-types.ts';
 
 export type Method = { isWaiting: boolean } & (
   | { unary: UnaryHandler; stream?: undefined }

@@ -3,10 +3,10 @@
  * many unread replies, its further requests are postponed, because requests use less memory than replies. They
  * are also postponed when the connection has used up its slice of work.
  */
-import type { Work } from '../../bytes/steps.ts';
+import type { Work } from '../../bytes/work/steps.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { Limits } from './limits.ts';
 import type { ServerStats } from './stats.ts';
-import { RpcError, STATUS } from '../../rpc/status.ts';
 import { type JobOwner, Lane, type LaneHost } from './turns.ts';
 
 /** One connection may use the server's memory limit divided by this number. */

@@ -3,16 +3,16 @@
  * calls need none of them. A call ends when its status is set or its client disconnects. Later events are ignored.
  */
 import { constants, type ServerHttp2Stream } from 'node:http2';
-import type { Work } from '../../bytes/steps.ts';
+import type { Work } from '../../bytes/work/steps.ts';
 import { ToolError } from '../../errors.ts';
-import { encodeGrpcMessage } from '../../rpc/grpc-message.ts';
 import { MessageSizeError } from '../../rpc/framing.ts';
-import type { Limits } from './limits.ts';
-import type { Postponed } from './open-calls.ts';
-import type { Call } from './handler-types.ts';
-import type { ServerStats } from './stats.ts';
+import { encodeGrpcMessage } from '../../rpc/grpc-message.ts';
 import { CANCELLED, RpcError, type Status, STATUS } from '../../rpc/status.ts';
 import { parseTimeout } from '../../rpc/timeout.ts';
+import type { Call } from './handler-types.ts';
+import type { Limits } from './limits.ts';
+import type { Postponed } from './open-calls.ts';
+import type { ServerStats } from './stats.ts';
 
 /** Logger for warnings to the operator. */
 export interface RpcLog {

@@ -1,9 +1,9 @@
 /** A bidirectional streaming call with a bounded queue in each direction. */
 import { Inbox } from '../../rpc/inbox.ts';
 import { Outbox } from '../../rpc/outbox.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { Stream, StreamHandler } from './handler-types.ts';
 import { type Arrival, type CallHost, RESPONSE_HEADERS, ServerCall, WITH_TRAILERS } from './server-call.ts';
-import { RpcError, STATUS } from '../../rpc/status.ts';
 
 export class StreamCall extends ServerCall implements Stream {
   readonly #inbox: Inbox;

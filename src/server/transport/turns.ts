@@ -3,7 +3,7 @@
  * of the event loop. The rest waits for its turn: each iteration gives one turn, round robin, so that the sockets are
  * served between any two slices.
  */
-import type { Meter, Steps, Work } from '../../bytes/steps.ts';
+import type { Meter, Steps, Work } from '../../bytes/work/steps.ts';
 import { CANCELLED } from '../../rpc/status.ts';
 
 /** Cost of one slice, in bytes handled. A slice takes a few milliseconds at most. */

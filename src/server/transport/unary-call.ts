@@ -1,11 +1,11 @@
 /** A call with one request and one reply. */
-import type { Work } from '../../bytes/steps.ts';
+import type { Work } from '../../bytes/work/steps.ts';
 import { FrameReader, frames, framedSize, wholeMessage } from '../../rpc/framing.ts';
-import type { Postponed } from './open-calls.ts';
+import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { UnaryHandler } from './handler-types.ts';
+import type { Postponed } from './open-calls.ts';
 import { releaseReplyBuffer } from './reply-buffers.ts';
 import { type Arrival, type CallHost, RESPONSE_HEADERS, ServerCall, WITH_TRAILERS } from './server-call.ts';
-import { RpcError, STATUS } from '../../rpc/status.ts';
 
 export class UnaryCall extends ServerCall implements Postponed {
   readonly #handler: UnaryHandler;

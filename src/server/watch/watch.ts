@@ -7,10 +7,10 @@
  * only its next revision is stored.
  */
 import type { BackendView } from '../../store/backend/backend.ts';
+import type { Change } from '../../store/mvcc/key-change.ts';
 import { CatchUpRound } from './catch-up.ts';
 import { type EventBatch, EventBatches, variantOf, type Wants } from './event-batch.ts';
 import { type WatchedKeys, WatchEvent } from './events.ts';
-import type { Change } from '../../store/mvcc/key-change.ts';
 import { type WatcherGroup, WatcherIndex, type WatchRange } from './watcher-index.ts';
 
 /** Receives the events of a watcher. It may close watchers, but must not throw. */

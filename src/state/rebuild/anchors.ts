@@ -2,12 +2,12 @@
  * Finds WAL entries whose revision is certain. The WAL does not store revisions, but if exactly one entry puts a key
  * with a given value, and exactly one record holds them, that entry wrote that record.
  */
-import { crc32c } from '../../bytes/crc32c.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import { eachRecord } from '../../store/mvcc/records.ts';
+import { crc32c } from '../../bytes/hash/crc32c.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { flatten, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
 
 /** The revision of the store after the entry at `index`. */
 export interface Pin {

@@ -5,15 +5,15 @@
  * confirmed if the trial ends at the revision of the second pin, and agrees with the records that exist in between. If
  * the state lacks keys, the trial makes assumptions. The revision proves them only if two errors cannot cancel out.
  */
-import { compareBytes, latin1 } from '../../bytes/order.ts';
-import type { Pacer } from '../../bytes/pacer.ts';
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { encodeRevision, RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
-import { v3RequestOf } from '../../check/agreement/writes.ts';
 import type { Pin } from './anchors.ts';
 import { type Certainty, Trial, type TrialBase, type TrialRecord } from './speculative-replay.ts';
 

@@ -3,7 +3,8 @@
  * copies the keys that it touches into an index of its own. Permissions and alarms are ignored, and the state may lack
  * keys, so the caller must confirm the result.
  */
-import { latin1 } from '../../bytes/order.ts';
+import { latin1 } from '../../bytes/memory/order.ts';
+import { flatten, writeOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
 import {
   type Compare,
@@ -20,7 +21,6 @@ import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
 import { KeyValues, scanOf } from '../../store/mvcc/key-values.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import { flatten, writeOf } from '../../check/agreement/writes.ts';
 
 /** The state that a trial starts from. */
 export interface TrialBase {

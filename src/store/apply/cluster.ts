@@ -1,5 +1,5 @@
 /** Cluster state: members, versions and downgrades. Source: etcd v3.6 server/etcdserver/api/membership. */
-import { ascending } from '../../bytes/order.ts';
+import { ascending } from '../../bytes/memory/order.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import {
   attributesOf,
@@ -17,8 +17,8 @@ import type {
 } from '../../format/proto/membershippb.ts';
 import { CONF_CHANGE_TYPE, type ConfChange } from '../../format/proto/raftpb.ts';
 import type { V2Request } from '../../format/proto/v2pb.ts';
-import type { Backend } from '../backend/backend.ts';
 import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../../member/cluster-log.ts';
+import type { Backend } from '../backend/backend.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../schema/buckets.ts';
 import { rejected } from './rejected.ts';
 

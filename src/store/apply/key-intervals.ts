@@ -2,7 +2,7 @@
  * Sets of keys as unions of intervals, for permission checks. Intervals that end before they begin behave as in etcd.
  * Source: etcd v3.6 pkg/adt/interval_tree.go.
  */
-import { ascending, latin1 } from '../../bytes/order.ts';
+import { ascending, latin1 } from '../../bytes/memory/order.ts';
 
 /** The `latin1` keys in `[begin, end)`. An empty `end` is unbounded. */
 export interface KeyInterval {

@@ -1,6 +1,6 @@
 /** Users and roles in the buckets `auth`, `authUsers` and `authRoles`. Source: etcd v3.6 server/auth/store.go. */
-import { decodeString, encodeString } from '../../bytes/go-text.ts';
-import { compareBytes } from '../../bytes/order.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
+import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import { hashSync } from '../../format/bcrypt.ts';
 import type {
   AuthRoleGrantPermissionRequest,
@@ -17,8 +17,8 @@ import {
   user as userMessage,
 } from '../../format/proto/authpb.ts';
 import type { Backend } from '../backend/backend.ts';
-import { intervalOf, KeyIntervals } from './key-intervals.ts';
 import { encodeIndex, indexOf } from '../schema/rows.ts';
+import { intervalOf, KeyIntervals } from './key-intervals.ts';
 import { rejected } from './rejected.ts';
 
 export const ROOT = 'root';

@@ -3,9 +3,9 @@
  * opens and returns damaged rows without an error. Other modules access `format/level` only through this module, so it
  * also exports the row encoding and the bulk writer.
  */
-import { listNames } from '../../bytes/directory.ts';
-import type { Disk } from '../../bytes/disk.ts';
-import { FileSource } from '../../bytes/source.ts';
+import { listNames } from '../../bytes/disk/directory.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { FileSource } from '../../bytes/disk/source.ts';
 import { CorruptError, findingOf, type FindingSink } from '../../errors.ts';
 import { manifestAt } from '../../format/level-current.ts';
 import { LevelDirectory, type LevelOptions } from '../../format/level/directory.ts';

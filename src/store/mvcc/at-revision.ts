@@ -2,9 +2,9 @@
  * A view of a backend at an older revision. It hides the newer records of bucket `key`. The other buckets have no
  * history, so the view shows their current rows.
  */
-import { compareBytes } from '../../bytes/order.ts';
-import { encodeRevision } from './record.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import type { BackendView, Pair, ScanRange } from '../backend/backend.ts';
+import { encodeRevision } from './record.ts';
 
 const RECORDS = 'key';
 

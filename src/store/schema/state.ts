@@ -2,7 +2,7 @@
  * Decodes the small buckets of a database. A malformed row is reported and skipped. Source: etcd v3.6
  * server/storage/schema, server/etcdserver/version.
  */
-import { latin1 } from '../../bytes/order.ts';
+import { latin1 } from '../../bytes/memory/order.ts';
 import { CorruptError, type ErrorCode, type FindingSink, findingOf, ToolError } from '../../errors.ts';
 import { type User, user as userMessage, type Role, role as roleMessage } from '../../format/proto/authpb.ts';
 import { type JsonObject, parseJson } from '../../format/proto/json-ids.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { escapeText } from '../../../src/bytes/go-text.ts';
+import { escapeText } from '../../../src/bytes/text/go-text.ts';
 import { GoQuoter, hexText, shownText, visibleText } from '../../../src/cli/print/go-text.ts';
 import * as fc from '../../support/fast-check.ts';
 

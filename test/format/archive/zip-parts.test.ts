@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { partsOf, zipOf, zipOfEntries } from '../../support/archives.ts';
-import { projectRoot } from '../../support/project.ts';
 import { Random } from '../../support/mutate.ts';
+import { projectRoot } from '../../support/project.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const content = Buffer.from('some content, some content');

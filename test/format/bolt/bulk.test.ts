@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, openFile } from '../../../src/bytes/source.ts';
+import { MemorySource, openFile } from '../../../src/bytes/disk/source.ts';
 import { type BulkResult, BulkWriter } from '../../../src/format/bolt/bulk.ts';
-import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
+import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
 import { type BoltReading, latin1, readBolt } from '../../support/bolt-spec.ts';
+import * as fc from '../../support/fast-check.ts';
 import { fixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import { Random } from '../../support/mutate.ts';
 import { SEED } from '../../support/tier.ts';
-import * as fc from '../../support/fast-check.ts';
 
 const PAGE_SIZES = [1024, 2048, 4096, 8192, 16384, 32768, 65536];
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { MemorySource, openFile, type Source } from '../../../src/bytes/source.ts';
-import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
+import { MemorySource, openFile, type Source } from '../../../src/bytes/disk/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
+import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
 import { boltFile, type BoltReading, latin1, readBolt } from '../../support/bolt-spec.ts';
 import { fixture, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import { unchanged } from '../../support/unchanged.ts';

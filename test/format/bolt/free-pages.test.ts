@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CLAIM, ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
 import { FreePages } from '../../../src/format/bolt/free-pages.ts';
+import { CLAIM, ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
 import { Random } from '../../support/mutate.ts';
 import { SEED } from '../../support/tier.ts';
 

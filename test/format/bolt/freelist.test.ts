@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, openFile } from '../../../src/bytes/source.ts';
-import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
+import { MemorySource, openFile } from '../../../src/bytes/disk/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { readFreelist } from '../../../src/format/bolt/freelist.ts';
+import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
 import { boltFile, type PageSpec, readBolt } from '../../support/bolt-spec.ts';
 import { u64At } from '../../support/damage.ts';
 import { unpacked } from '../../support/fixtures.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import * as layouts from '../../../src/format/bolt/layout.ts';
 import { boltFile, readBolt } from '../../support/bolt-spec.ts';
-import { MemorySource } from '../../../src/bytes/source.ts';
 import { projectRoot } from '../../support/project.ts';
 
 const README = readFileSync(join(projectRoot(), 'src/format/bolt/README.md'), 'utf8');

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Disk } from '../../../src/bytes/disk.ts';
+import type { Disk } from '../../../src/bytes/disk/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { BoltEditor } from '../../../src/format/bolt/tx.ts';
+import { text } from '../../store/database-builder.ts';
 import { boltFile, latin1 } from '../../support/bolt-spec.ts';
 import { contentOfFile } from '../../support/database-content.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { scratch } from '../../support/scratch.ts';
-import { text } from '../../store/database-builder.ts';
 
 const BUCKET = text('b');
 

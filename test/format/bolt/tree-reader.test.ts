@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, type Source } from '../../../src/bytes/source.ts';
+import { MemorySource, type Source } from '../../../src/bytes/disk/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { TreeReader } from '../../../src/format/bolt/tree-reader.ts';
-import { boltFile, latin1 } from '../../support/bolt-spec.ts';
 import { buildDatabase, text } from '../../store/database-builder.ts';
+import { boltFile, latin1 } from '../../support/bolt-spec.ts';
 
 const name = (i: number): string => `key/${String(i).padStart(6, '0')}`;
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/source.ts';
-import { ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { FreePages } from '../../../src/format/bolt/free-pages.ts';
 import { Node, pairElement } from '../../../src/format/bolt/node.ts';
 import { PageFile } from '../../../src/format/bolt/page-file.ts';
+import { ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
 import { layOut, type PageWrite, TransactionPages } from '../../../src/format/bolt/tx-pages.ts';
 import { boltFile } from '../../support/bolt-spec.ts';
 

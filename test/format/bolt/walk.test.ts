@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { MemorySource, type Source } from '../../../src/bytes/source.ts';
+import { MemorySource, type Source } from '../../../src/bytes/disk/source.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { PageChecker } from '../../../src/format/bolt/check.ts';
-import { ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { PageFile } from '../../../src/format/bolt/page-file.ts';
+import { ReachablePages } from '../../../src/format/bolt/reachable-pages.ts';
 import { LeafWalk, type WalkOptions } from '../../../src/format/bolt/walk.ts';
 import { boltFile, type BoltFileSpec, latin1, readBolt } from '../../support/bolt-spec.ts';
 import { PAGE_SIZE, regions, SOUND } from './regions.ts';

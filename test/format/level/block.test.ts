@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
 import { BlockCursor } from '../../../src/format/level/block.ts';
-import { blockOf } from '../../support/level-spec.ts';
 import * as fc from '../../support/fast-check.ts';
+import { blockOf } from '../../support/level-spec.ts';
 
 const ROWS = Array.from({ length: 11 }, (_, index) => ({
   key: Buffer.concat([Buffer.from(`same/${10 + index}`), Buffer.of(1, index, 0, 0, 0, 0, 0, 0)]),

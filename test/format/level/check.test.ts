@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { Pacer } from '../../../src/bytes/pacer.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { type Finding, ToolError } from '../../../src/errors.ts';
 import type { LevelByteLine } from '../../../src/format/level/check.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';
-import { copyOf, filesOf, NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
 import { batchOf, tableOf, writeDatabase } from '../../support/level-spec.ts';
+import { copyOf, filesOf, NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
 import { scratch } from '../../support/scratch.ts';
 
 interface Outcome {

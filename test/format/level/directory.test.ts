@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { ascending } from '../../../src/bytes/memory/order.ts';
 import { CorruptError } from '../../../src/errors.ts';
-import { ascending } from '../../../src/bytes/order.ts';
 import { isLevelDirectory } from '../../../src/format/level-current.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';
+import * as fc from '../../support/fast-check.ts';
 import { filesOf, type LevelWriter, NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
 import { scratch } from '../../support/scratch.ts';
-import * as fc from '../../support/fast-check.ts';
 
 /** Keys and values as `latin1` strings, which sort like the bytes. */
 type Rows = Map<string, string>;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/source.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { UnsupportedError } from '../../../src/errors.ts';
 import { readLevelManifest, type LevelVersion } from '../../../src/format/level/manifest.ts';
-import { editsOf, logOf, tableOf } from '../../support/level-spec.ts';
 import * as fc from '../../support/fast-check.ts';
+import { editsOf, logOf, tableOf } from '../../support/level-spec.ts';
 
 const TABLE = tableOf([{ key: 'a', sequence: 1, value: 'one' }]);
 

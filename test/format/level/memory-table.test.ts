@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/source.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { MemoryTable } from '../../../src/format/level/memory-table.ts';
-import { batchOf, logOf } from '../../support/level-spec.ts';
 import * as fc from '../../support/fast-check.ts';
+import { batchOf, logOf } from '../../support/level-spec.ts';
 
 function read(batches: readonly Uint8Array[]): { keys: string[]; codes: string[]; sequence: number } {
   const codes: string[] = [];

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/source.ts';
-import { type Table, TableRun } from '../../../src/format/level/table.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { TableCheck } from '../../../src/format/level/table-check.ts';
+import { type Table, TableRun } from '../../../src/format/level/table.ts';
 import { type RowSpec, tableOf } from '../../support/level-spec.ts';
 
 const ROWS: RowSpec[] = Array.from({ length: 30 }, (_, index) => ({

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Writer } from '../../../src/bytes/memory/writer.ts';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
 import * as authRequests from '../../../src/format/proto/auth-requests.ts';
 import * as authpb from '../../../src/format/proto/authpb.ts';
+import { proclaimRequest } from '../../../src/format/proto/concurrency-services.ts';
 import {
   always,
   bool,
@@ -17,20 +19,18 @@ import {
   type Message,
   uint64,
 } from '../../../src/format/proto/field.ts';
-import { Writer } from '../../../src/bytes/writer.ts';
-import { proclaimRequest } from '../../../src/format/proto/concurrency-services.ts';
-import { internalRaftRequest, putRequest, txnRequest } from '../../../src/format/proto/rpcpb.ts';
-import { WIRE_TYPE, writeTag } from '../../../src/format/proto/wire.ts';
 import * as leasepb from '../../../src/format/proto/leasepb.ts';
 import * as memberpb from '../../../src/format/proto/memberpb.ts';
 import * as membershippb from '../../../src/format/proto/membershippb.ts';
 import { hasNonUtf8Text, message, REST } from '../../../src/format/proto/message.ts';
 import * as mvccpb from '../../../src/format/proto/mvccpb.ts';
 import * as raftpb from '../../../src/format/proto/raftpb.ts';
+import { internalRaftRequest, putRequest, txnRequest } from '../../../src/format/proto/rpcpb.ts';
 import * as rpcpb from '../../../src/format/proto/rpcpb.ts';
 import * as snappb from '../../../src/format/proto/snappb.ts';
 import * as v2pb from '../../../src/format/proto/v2pb.ts';
 import * as walpb from '../../../src/format/proto/walpb.ts';
+import { WIRE_TYPE, writeTag } from '../../../src/format/proto/wire.ts';
 import { arbitraryMessage } from '../../support/arbitrary-message.ts';
 import * as fc from '../../support/fast-check.ts';
 import { isFull } from '../../support/tier.ts';

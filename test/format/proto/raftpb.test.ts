@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { metadata } from '../../../src/format/proto/memberpb.ts';
-import { decodeMemberChange, encodeMember } from '../../../src/format/proto/member-json.ts';
 import type { Zeros } from '../../../src/format/proto/field.ts';
+import { decodeMemberChange, encodeMember } from '../../../src/format/proto/member-json.ts';
+import { metadata } from '../../../src/format/proto/memberpb.ts';
 import { confChange, entry, ENTRY_TYPE, hardState } from '../../../src/format/proto/raftpb.ts';
 import { walSnapshot } from '../../../src/format/proto/walpb.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';

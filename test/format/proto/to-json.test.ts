@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rangeResponse, txnResponse } from '../../../src/format/proto/kvpb.ts';
 import { memberListResponse } from '../../../src/format/proto/cluster-service.ts';
-import { hashKvResponse } from '../../../src/format/proto/maintenance-service.ts';
 import type { MessageInit, Message } from '../../../src/format/proto/field.ts';
+import { rangeResponse, txnResponse } from '../../../src/format/proto/kvpb.ts';
+import { hashKvResponse } from '../../../src/format/proto/maintenance-service.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { alarmMember } from '../../../src/format/proto/rpcpb.ts';
 import { jsonOf } from '../../../src/format/proto/to-json.ts';

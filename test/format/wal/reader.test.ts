@@ -3,19 +3,19 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { MemorySource } from '../../../src/bytes/source.ts';
-import { Writer } from '../../../src/bytes/writer.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { Writer } from '../../../src/bytes/memory/writer.ts';
 import { CorruptError, type ErrorCode, type Finding } from '../../../src/errors.ts';
 import { metadata } from '../../../src/format/proto/memberpb.ts';
 import { entry, hardState } from '../../../src/format/proto/raftpb.ts';
 import { walSnapshot } from '../../../src/format/proto/walpb.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
-import { listSegments, type LogEvent, LogReader, type Segment } from '../../../src/format/wal/reader.ts';
 import { chooseSegments } from '../../../src/format/wal/name.ts';
+import { listSegments, type LogEvent, LogReader, type Segment } from '../../../src/format/wal/reader.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
+import * as fc from '../../support/fast-check.ts';
 import { memberDir, readFixture, unpacked } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
-import * as fc from '../../support/fast-check.ts';
 
 type Part =
   | ['meta', bigint, bigint]

@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { MemorySource } from '../../../src/bytes/source.ts';
-import { Writer } from '../../../src/bytes/writer.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { Writer } from '../../../src/bytes/memory/writer.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { listSegments, type Segment } from '../../../src/format/wal/reader.ts';
 import { type SegmentEnd, SegmentReader, type WalRecord } from '../../../src/format/wal/segment.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
-import { memberDir, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import * as fc from '../../support/fast-check.ts';
+import { memberDir, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 
 const LETTER = { 1: 'META', 2: 'ENTRY', 3: 'STATE', 4: 'CRC', 5: 'SNAP' } as Record<number, string>;
 const hex8 = (crc: number): string => crc.toString(16).padStart(8, '0');

@@ -1,21 +1,21 @@
 /** Copies a member whose WAL has advanced beyond the database that its server sends. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { appendFileSync, cpSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { createHash } from 'node:crypto';
 import { verify } from '../../../src/check/verify.ts';
 import { statusResponse } from '../../../src/format/proto/maintenance-service.ts';
 import { listSegments } from '../../../src/format/wal/reader.ts';
 import { copyRunningMember } from '../../../src/ops/bundle/running-member.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import type { OpenedMember } from '../../../src/server/start/member-options.ts';
+import { NEVER_MS } from '../../support/fake-time.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { endOf } from '../../support/member-copy.ts';
 import { openAt, putKeys, takeSnapshot } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
 import { sendBackup, startSnapshotServer } from '../../support/snapshot-server.ts';
-import { NEVER_MS } from '../../support/fake-time.ts';
 
 const SEGMENT_BYTES = 1 << 14;
 

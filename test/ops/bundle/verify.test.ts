@@ -3,11 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { realDisk } from '../../../src/bytes/disk.ts';
-import { ioError } from '../../../src/bytes/io-error.ts';
+import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { ioError } from '../../../src/bytes/disk/io-error.ts';
 import type { Layer } from '../../../src/check/report.ts';
 import { verify } from '../../../src/check/verify.ts';
-import { plainContext } from '../../../src/ops/context.ts';
 import { createBundle } from '../../../src/ops/bundle/create.ts';
 import {
   decodeManifest,
@@ -16,6 +15,7 @@ import {
   MANIFEST_NAME,
 } from '../../../src/ops/bundle/manifest.ts';
 import { verifyBundle } from '../../../src/ops/bundle/verify.ts';
+import { plainContext } from '../../../src/ops/context.ts';
 import { tarOf } from '../../support/archives.ts';
 import { type Entry, saying, tarGz, untarGz } from '../../support/bundles.ts';
 import { fixture, unpacked } from '../../support/fixtures.ts';

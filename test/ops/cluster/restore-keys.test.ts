@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { prefixEnd } from '../../../src/bytes/order.ts';
+import { prefixEnd } from '../../../src/bytes/memory/order.ts';
 import { Client } from '../../../src/client/client.ts';
 import { decodeKeyValue, prefixRange } from '../../../src/client/kv.ts';
 import {

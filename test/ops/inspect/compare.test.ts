@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
-import { lockExclusive } from '../../../src/bytes/lock.ts';
+import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { compareText } from '../../../src/cli/commands/compare-printer.ts';
 import type { Context } from '../../../src/ops/context.ts';
 import { plainContext } from '../../../src/ops/context.ts';

@@ -12,7 +12,7 @@ import {
 import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { compareSync } from 'bcryptjs';
-import { lockExclusive } from '../../../src/bytes/lock.ts';
+import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
@@ -20,8 +20,8 @@ import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile, formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
-import type { EditChanges } from '../../../src/ops/maintenance/edit-changes.ts';
 import { editDatabase, type EditReport } from '../../../src/ops/maintenance/edit.ts';
+import type { EditChanges } from '../../../src/ops/maintenance/edit/changes.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';

@@ -14,11 +14,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { identityOf, writersOf } from '../../../src/bytes/open-file-holders.ts';
+import { identityOf, writersOf } from '../../../src/bytes/disk/open-file-holders.ts';
+import { readDatabaseSchema } from '../../../src/member/reader.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
-import { readDatabaseSchema } from '../../../src/member/reader.ts';
-import { parseTarget } from '../../../src/ops/maintenance/migrate-plan.ts';
+import { parseTarget } from '../../../src/ops/maintenance/migrate/plan.ts';
 import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { appendTo, copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
 import {

@@ -3,19 +3,19 @@ import fs, { copyFileSync, existsSync, readdirSync, readFileSync, statSync, writ
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk.ts';
-import { openFile } from '../../../src/bytes/source.ts';
+import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { openFile } from '../../../src/bytes/disk/source.ts';
 import { verify } from '../../../src/check/verify.ts';
+import { BulkWriter } from '../../../src/format/bolt/bulk.ts';
+import { BoltFile } from '../../../src/format/bolt/file.ts';
+import { editBolt } from '../../../src/format/bolt/tx.ts';
+import { decodeSnapFile } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import {
   type RestoreOptions,
   type RestoreReport,
   restoreSnapshot,
 } from '../../../src/ops/snapshot/restore.ts';
-import { BulkWriter } from '../../../src/format/bolt/bulk.ts';
-import { BoltFile } from '../../../src/format/bolt/file.ts';
-import { editBolt } from '../../../src/format/bolt/tx.ts';
-import { decodeSnapFile } from '../../../src/format/snap/file.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { VERSIONS } from '../../../src/store/schema/buckets.ts';
 import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';

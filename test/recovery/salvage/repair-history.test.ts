@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { MemorySource } from '../../../src/bytes/source.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { plainContext, recover } from '../../../src/index.ts';
 import { REVISION_SIZE } from '../../../src/store/mvcc/record.ts';

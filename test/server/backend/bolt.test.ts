@@ -2,20 +2,20 @@ import assert from 'node:assert/strict';
 import { copyFileSync, existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
-import { type Disk, realDisk } from '../../../src/bytes/disk.ts';
-import { MemorySource, openFile } from '../../../src/bytes/source.ts';
+import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
+import { MemorySource, openFile } from '../../../src/bytes/disk/source.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { BUCKETS } from '../../../src/store/schema/buckets.ts';
+import { fill, Gate, keysOf, made, name, valueOf } from '../../store/backend/bolt-subject.ts';
+import { buildDatabase, put as record, text } from '../../store/database-builder.ts';
 import { boltFile, latin1, readBolt } from '../../support/bolt-spec.ts';
 import { contentOfFile } from '../../support/database-content.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { readFixture, unpacked } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
-import { fill, Gate, keysOf, made, name, valueOf } from '../../store/backend/bolt-subject.ts';
-import { buildDatabase, put as record, text } from '../../store/database-builder.ts';
 
 describe('open', () => {
   test('creates a file with empty etcd buckets, but does not overwrite one', async (t) => {

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
-import type { Disk } from '../../../src/bytes/disk.ts';
+import type { Disk } from '../../../src/bytes/disk/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { makeDatabase } from '../../../src/server/backend/database-file.ts';
+import { fill, keysOf, made, name, valueOf } from '../../store/backend/bolt-subject.ts';
+import { text } from '../../store/database-builder.ts';
 import { contentOfFile } from '../../support/database-content.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { scratch } from '../../support/scratch.ts';
-import { text } from '../../store/database-builder.ts';
-import { fill, keysOf, made, name, valueOf } from '../../store/backend/bolt-subject.ts';
 
 /** Writes several pages of rows and deletes most of them. */
 async function sparse(backend: BoltBackend): Promise<void> {

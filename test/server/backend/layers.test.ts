@@ -1,8 +1,8 @@
 /** Compares `Layers` with a plain map. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { Layers } from '../../../src/server/backend/layers.ts';
+import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import * as fc from '../../support/fast-check.ts';
 

@@ -10,17 +10,17 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, after, describe, test } from 'node:test';
-import { temporaryPath } from '../../../src/bytes/temporary-name.ts';
+import { temporaryPath } from '../../../src/bytes/disk/temporary-name.ts';
 import { CorruptError, RefusedError, type ToolError } from '../../../src/errors.ts';
 import { manifestAt } from '../../../src/format/level-current.ts';
 import { RECORD_HEAD_SIZE } from '../../../src/format/level/layout.ts';
 import { LevelBackend } from '../../../src/server/backend/level.ts';
-import { treeOf } from '../../support/member-copy.ts';
+import { contentOfSource, fileOfView } from '../../support/database-content.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
+import { treeOf } from '../../support/member-copy.ts';
 import { openAt, putKeys } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
-import { contentOfSource, fileOfView } from '../../support/database-content.ts';
 
 const disk = hastyDisk();
 

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Pacer } from '../../../src/bytes/pacer.ts';
-import { MemorySource, openFile, readAt, type Source } from '../../../src/bytes/source.ts';
+import { MemorySource, openFile, readAt, type Source } from '../../../src/bytes/disk/source.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
-import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import type { FileView } from '../../../src/server/backend/views.ts';
+import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { readBack } from '../../../src/store/rewrite.ts';
+import { fill, Gate, keysOf, made, name, valueOf } from '../../store/backend/bolt-subject.ts';
+import { text } from '../../store/database-builder.ts';
 import { latin1, readBolt } from '../../support/bolt-spec.ts';
 import { contentOfSource } from '../../support/database-content.ts';
-import { text } from '../../store/database-builder.ts';
-import { fill, Gate, keysOf, made, name, valueOf } from '../../store/backend/bolt-subject.ts';
 
 const all = (source: Source): Buffer => Buffer.from(readAt(source, 0, source.size));
 const rowsOf = ({ source }: FileView): Map<string, string> =>

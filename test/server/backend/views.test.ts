@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Pacer } from '../../../src/bytes/pacer.ts';
-import type { Pair } from '../../../src/store/backend/backend.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { RowsView } from '../../../src/server/backend/views.ts';
+import type { Pair } from '../../../src/store/backend/backend.ts';
 import { contentOfSource, fileOfView } from '../../support/database-content.ts';
 
 const OPTIONS = { name: 'some.db', buckets: ['key'], close() {} };

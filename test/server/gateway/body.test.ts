@@ -5,8 +5,8 @@ import type { Message } from '../../../src/format/proto/field.ts';
 import { rangeRequest } from '../../../src/format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { JsonInbox, readMessage } from '../../../src/server/gateway/body.ts';
-import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
 import type { HttpRequest } from '../../../src/server/monitor/http-exchange.ts';
+import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
 
 const OPTIONS = { request: rangeRequest as Message<unknown>, messageSizeMax: 100 };
 

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
 import type { Field, Message } from '../../../src/format/proto/field.ts';
+import { jsonNamesOf } from '../../../src/format/proto/json-names.ts';
 import { compare, putRequest, rangeRequest, txnRequest } from '../../../src/format/proto/rpcpb.ts';
+import { jsonOf } from '../../../src/format/proto/to-json.ts';
 import { watchRequest } from '../../../src/format/proto/watchpb.ts';
 import { RpcError } from '../../../src/rpc/status.ts';
 import { messageFromJson } from '../../../src/server/gateway/from-json.ts';
-import { jsonNamesOf } from '../../../src/format/proto/json-names.ts';
 import { ROUTES } from '../../../src/server/gateway/routes.ts';
-import { jsonOf } from '../../../src/format/proto/to-json.ts';
 import * as fc from '../../support/fast-check.ts';
 
 const decode = <V>(of: Message<V>, json: string): V => of.decode(messageFromJson(of, Buffer.from(json)));

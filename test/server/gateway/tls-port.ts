@@ -1,7 +1,7 @@
 /** A TLS port that passes accepted connections to a server. */
 import type { AddressInfo, Socket } from 'node:net';
-import { createServer } from 'node:tls';
 import type { TestContext } from 'node:test';
+import { createServer } from 'node:tls';
 
 /** A self-signed certificate that is valid for a hundred years and has a common name. */
 export const IDENTITY = {

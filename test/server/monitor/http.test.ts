@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test, type TestContext } from 'node:test';
+import { listenHttp } from '../../../src/server/monitor/http-listener.ts';
 import {
   http1Handler,
   type HttpHandler,
@@ -8,13 +9,12 @@ import {
   metricsHandler,
   nothingHandler,
 } from '../../../src/server/monitor/http.ts';
-import { listenHttp } from '../../../src/server/monitor/http-listener.ts';
 import { CallStats } from '../../../src/server/monitor/measure.ts';
 import { createMetrics } from '../../../src/server/monitor/metrics.ts';
 import type { ServerView } from '../../../src/server/monitor/server-view.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';
-import { ask } from './http-client.ts';
 import { healthyView, keptLog } from './healthy-view.ts';
+import { ask } from './http-client.ts';
 
 interface Started {
   url: string;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Call, Methods, Stream } from '../../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { CallStats, measured, type MethodStats } from '../../../src/server/monitor/measure.ts';
+import type { Call, Methods, Stream } from '../../../src/server/transport/handler-types.ts';
 import { keptLog } from './healthy-view.ts';
 
 const PUT = '/etcdserverpb.KV/Put';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
 import { CallStats, MethodStats } from '../../../src/server/monitor/measure.ts';
 import { createMetrics, type MetricsOptions } from '../../../src/server/monitor/metrics.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';
+import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
 import { KeyTally } from '../../../src/store/mvcc/key-values.ts';
 import { healthyView } from './healthy-view.ts';
 

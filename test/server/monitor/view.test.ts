@@ -1,12 +1,12 @@
 /** Tests that the view always reflects the current state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestStats } from '../../../src/server/monitor/stats.ts';
-import { WatchHub } from '../../../src/server/watch/watch.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
+import { RequestStats } from '../../../src/server/monitor/stats.ts';
 import { viewOf } from '../../../src/server/monitor/view.ts';
-import { MEMBER } from '../../store/database-builder.ts';
+import { WatchHub } from '../../../src/server/watch/watch.ts';
 import { put } from '../../store/apply/state-machine.ts';
+import { MEMBER } from '../../store/database-builder.ts';
 import { MemoryCore, type MemoryCoreOptions } from '../memory-core.ts';
 
 function bench(options: MemoryCoreOptions = {}) {

@@ -5,9 +5,9 @@ import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
+import { readDatabaseRows, differingRows } from '../../support/database-rows.ts';
 import { fixture, memberDir, VERSIONS } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
-import { readDatabaseRows, differingRows } from '../../support/database-rows.ts';
 import { Mounted } from './mounted.ts';
 
 async function assertGood(path: string): Promise<void> {

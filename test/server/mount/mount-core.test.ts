@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compactionResponse, deleteRangeResponse } from '../../../src/format/proto/kvpb.ts';
-import { compactionRequest, deleteRangeRequest, leaseGrantRequest } from '../../../src/format/proto/rpcpb.ts';
-import { leaseGrantResponse } from '../../../src/format/proto/lease-service.ts';
 import {
   memberAddRequest,
   memberAddResponse,
   memberRemoveRequest,
   memberRemoveResponse,
 } from '../../../src/format/proto/cluster-service.ts';
+import { compactionResponse, deleteRangeResponse } from '../../../src/format/proto/kvpb.ts';
+import { leaseGrantResponse } from '../../../src/format/proto/lease-service.ts';
+import { compactionRequest, deleteRangeRequest, leaseGrantRequest } from '../../../src/format/proto/rpcpb.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';

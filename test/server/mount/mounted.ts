@@ -1,7 +1,5 @@
 /** A mount with all services, called without a transport. */
-import { OPEN_AUTH } from '../open-access.ts';
-import { realDisk } from '../../../src/bytes/disk.ts';
-import type { Until } from '../../../src/state/until.ts';
+import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import {
   hashKvRequest,
@@ -17,14 +15,16 @@ import {
 } from '../../../src/format/proto/maintenance-service.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { putRequest, type RangeRequest, rangeRequest } from '../../../src/format/proto/rpcpb.ts';
-import type { Methods } from '../../../src/server/transport/handler-types.ts';
 import { defaultConfig } from '../../../src/server/config.ts';
-import { openMountable, startMount } from '../../../src/server/mount/mount.ts';
-import type { ServerTarget } from '../../../src/server/target.ts';
-import { makeServices } from '../../../src/server/services.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';
+import { openMountable, startMount } from '../../../src/server/mount/mount.ts';
+import { makeServices } from '../../../src/server/services.ts';
+import type { ServerTarget } from '../../../src/server/target.ts';
+import type { Methods } from '../../../src/server/transport/handler-types.ts';
+import type { Until } from '../../../src/state/until.ts';
 import { ask, open } from '../fake-call.ts';
 import { keptLog } from '../monitor/healthy-view.ts';
+import { OPEN_AUTH } from '../open-access.ts';
 
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 

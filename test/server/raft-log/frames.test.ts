@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Writer } from '../../../src/bytes/writer.ts';
+import { Writer } from '../../../src/bytes/memory/writer.ts';
 import type { Zeros } from '../../../src/format/proto/field.ts';
 import { metadata } from '../../../src/format/proto/memberpb.ts';
 import { entry, hardState } from '../../../src/format/proto/raftpb.ts';
 import { walSnapshot } from '../../../src/format/proto/walpb.ts';
-import { type EntryInput, FrameBuffer } from '../../../src/server/raft-log/frames.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
+import { type EntryInput, FrameBuffer } from '../../../src/server/raft-log/frames.ts';
 import * as fc from '../../support/fast-check.ts';
 
 const ENTRY: fc.Arbitrary<EntryInput> = fc.record(

@@ -1,10 +1,10 @@
 /** Helpers that create WALs in a scratch directory and read them back. */
-import { join } from 'node:path';
 import { mkdirSync } from 'node:fs';
-import { type Disk, realDisk } from '../../../src/bytes/disk.ts';
+import { join } from 'node:path';
+import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
 import type { HardState } from '../../../src/format/proto/raftpb.ts';
-import type { EntryInput } from '../../../src/server/raft-log/frames.ts';
 import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
+import type { EntryInput } from '../../../src/server/raft-log/frames.ts';
 import { RaftLog, type RaftLogOptions } from '../../../src/server/raft-log/raft-log.ts';
 
 export const OWNER = { nodeId: 0xe000_0000_0000_0001n, clusterId: 0xc1n };

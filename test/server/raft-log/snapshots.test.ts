@@ -1,7 +1,7 @@
 /** Tests when raft snapshots are taken and in which order they become durable. */
 import assert from 'node:assert/strict';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { mock, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ToolError } from '../../../src/errors.ts';
 import { Snapshots } from '../../../src/server/raft-log/snapshots.ts';
 import { MemoryBackend } from '../memory-core.ts';

@@ -1,4 +1,3 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as messages from '../../../src/format/proto/cluster-service.ts';
@@ -8,6 +7,7 @@ import { clusterService } from '../../../src/server/services/cluster.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { ask } from '../fake-call.ts';
 import { MemoryCore } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 
 const LEARNER: Member = {
   id: 0x10n,

@@ -1,15 +1,15 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as messages from '../../../src/format/proto/concurrency-services.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
-import { KeyNotifier } from '../../../src/server/services/key-notifier.ts';
 import { electionService } from '../../../src/server/services/election.ts';
+import { KeyNotifier } from '../../../src/server/services/key-notifier.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { ask, FakeCall, open } from '../fake-call.ts';
 import { MemoryCore } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 
 const PATH = '/v3electionpb.Election/';
 const name = new Uint8Array(Buffer.from('boss'));

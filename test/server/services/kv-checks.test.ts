@@ -1,6 +1,7 @@
 /** Tests validation of KV requests. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import type { MessageInit } from '../../../src/format/proto/field.ts';
 import {
   deleteRangeRequest,
   putRequest,
@@ -9,9 +10,8 @@ import {
   type TxnRequest,
   txnRequest,
 } from '../../../src/format/proto/rpcpb.ts';
-import type { MessageInit } from '../../../src/format/proto/field.ts';
-import { checkDelete, checkPut, checkRange, checkTxn } from '../../../src/server/services/kv-checks.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
+import { checkDelete, checkPut, checkRange, checkTxn } from '../../../src/server/services/kv-checks.ts';
 import * as fc from '../../support/fast-check.ts';
 import { isFull } from '../../support/tier.ts';
 

@@ -1,6 +1,4 @@
 /** Tests the KV service. */
-import { RequestStats } from '../../../src/server/monitor/stats.ts';
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
@@ -8,10 +6,12 @@ import * as kv from '../../../src/format/proto/kvpb.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import * as requests from '../../../src/format/proto/rpcpb.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
+import { RequestStats } from '../../../src/server/monitor/stats.ts';
 import { etcdError } from '../../../src/server/rpc-errors.ts';
 import { type KvOptions, kvService } from '../../../src/server/services/kv.ts';
 import { ask } from '../fake-call.ts';
 import { MemoryCore, type MemoryCoreOptions } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 
 const PATH = '/etcdserverpb.KV/';
 const bytes = (text: string): Uint8Array => Buffer.from(text);

@@ -1,17 +1,17 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as messages from '../../../src/format/proto/lease-service.ts';
 import { leaseGrantRequest, leaseRevokeRequest } from '../../../src/format/proto/rpcpb.ts';
-import type { Methods } from '../../../src/server/transport/handler-types.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
 import { Lessor } from '../../../src/server/lessor.ts';
 import { etcdError } from '../../../src/server/rpc-errors.ts';
 import { leaseService, type LeaseServiceOptions } from '../../../src/server/services/lease.ts';
+import type { Methods } from '../../../src/server/transport/handler-types.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { ask, open } from '../fake-call.ts';
 import { FakeClock } from '../fake-clock.ts';
 import { MemoryCore } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 
 const PATH = '/etcdserverpb.Lease/';
 

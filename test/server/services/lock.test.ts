@@ -1,4 +1,3 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -14,6 +13,7 @@ import { lockService } from '../../../src/server/services/lock.ts';
 import { grant } from '../../store/apply/state-machine.ts';
 import { ask, FakeCall } from '../fake-call.ts';
 import { MemoryCore } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 
 const PATH = '/v3lockpb.Lock/';
 

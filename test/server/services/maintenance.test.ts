@@ -1,4 +1,3 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
@@ -7,10 +6,11 @@ import * as messages from '../../../src/format/proto/maintenance-service.ts';
 import { ALARM_ACTION, ALARM_TYPE, alarmRequest } from '../../../src/format/proto/rpcpb.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
 import { maintenanceService, type MaintenanceOptions } from '../../../src/server/services/maintenance.ts';
-import { MEMBER } from '../../store/database-builder.ts';
 import { put } from '../../store/apply/state-machine.ts';
+import { MEMBER } from '../../store/database-builder.ts';
 import { ask, type FakeCall } from '../fake-call.ts';
 import { MemoryCore, type MemoryCoreOptions } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 
 const PATH = '/etcdserverpb.Maintenance/';
 const { nospace, corrupt, none } = ALARM_TYPE;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leaseRevokeRequest } from '../../../src/format/proto/rpcpb.ts';
 import { leaseRevokeResponse } from '../../../src/format/proto/lease-service.ts';
+import { leaseRevokeRequest } from '../../../src/format/proto/rpcpb.ts';
 import { STATUS } from '../../../src/rpc/status.ts';
 import { sendWaiting, serverStream, stream, unary } from '../../../src/server/services/method.ts';
 import { rejected } from '../../../src/store/apply/rejected.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Meter, Steps } from '../../../src/bytes/steps.ts';
+import type { Meter, Steps } from '../../../src/bytes/work/steps.ts';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { rangeResponse, txnResponse } from '../../../src/format/proto/kvpb.ts';
 import {
@@ -16,10 +16,10 @@ import {
   txnRequest,
 } from '../../../src/format/proto/rpcpb.ts';
 import { jsonInSteps, jsonOf } from '../../../src/format/proto/to-json.ts';
-import type { Call } from '../../../src/server/transport/handler-types.ts';
 import { Compactions } from '../../../src/server/compactions.ts';
 import { RequestStats, Stats } from '../../../src/server/monitor/stats.ts';
 import { kvService } from '../../../src/server/services/kv.ts';
+import type { Call } from '../../../src/server/transport/handler-types.ts';
 import { answerRange } from '../../../src/store/apply/range.ts';
 import { applyTxn } from '../../../src/store/apply/txn.ts';
 import { put } from '../../store/apply/state-machine.ts';

@@ -1,4 +1,3 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
@@ -8,9 +7,10 @@ import { bytes as fieldBytes } from '../../../src/format/proto/field.ts';
 import { message } from '../../../src/format/proto/message.ts';
 import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.ts';
 import { watchService } from '../../../src/server/services/watch.ts';
-import { viewKeyValue } from '../../../src/store/mvcc/key-value.ts';
 import { WatchHub } from '../../../src/server/watch/watch.ts';
+import { viewKeyValue } from '../../../src/store/mvcc/key-value.ts';
 import { isFull } from '../../support/tier.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 import { EndlessStore } from './endless-store.ts';
 import { MemoryStream } from './memory-stream.ts';
 

@@ -1,4 +1,3 @@
-import { OPEN_ACCESS } from '../open-access.ts';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -14,6 +13,7 @@ import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { watchService, type WatchServiceOptions } from '../../../src/server/services/watch.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { WatchedStore } from '../../store/mvcc/watched-store.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
 import { MemoryStream } from './memory-stream.ts';
 
 const PATH = '/etcdserverpb.Watch/Watch';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { createSecureContext, getCiphers } from 'node:tls';
 import { test } from 'node:test';
+import { createSecureContext, getCiphers } from 'node:tls';
 import {
   checkCipherSuites,
   missingCipherSuites,

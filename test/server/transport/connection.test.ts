@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { constants } from 'node:http2';
 import { test, type TestContext } from 'node:test';
-import type { Limits } from '../../../src/server/transport/limits.ts';
 import type { Stream } from '../../../src/server/transport/handler-types.ts';
+import type { Limits } from '../../../src/server/transport/limits.ts';
 import { freezeTime, untilSteady } from '../../support/fake-time.ts';
 import { until } from '../../support/wait.ts';
 import {

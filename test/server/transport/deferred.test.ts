@@ -1,9 +1,9 @@
 /** Tests of deferred methods. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { deferred } from '../../../src/server/transport/deferred.ts';
 import type { Methods } from '../../../src/server/transport/handler-types.ts';
-import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { FakeCall } from '../fake-call.ts';
 
 const PATHS = { unary: ['/a.A/One', '/b.B/Two'], stream: ['/b.B/Many'] };

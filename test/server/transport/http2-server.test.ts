@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { Agent, request, type ServerResponse } from 'node:http';
+import { connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { startRpcServer } from '../../../src/server/transport/http2-server.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
+import { startRpcServer } from '../../../src/server/transport/http2-server.ts';
 import { openChannel } from '../../support/channel.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
 import { scratch } from '../../support/scratch.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { releaseReplyBuffer, takeReplyBuffer } from '../../../src/server/transport/reply-buffers.ts';
 import { frames } from '../../../src/rpc/framing.ts';
+import { releaseReplyBuffer, takeReplyBuffer } from '../../../src/server/transport/reply-buffers.ts';
 import { until } from '../../support/wait.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, RawClient, resetFrame } from './raw-client.ts';
 import { serverUnderTest, text } from './server-under-test.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Stream } from '../../../src/server/transport/handler-types.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
+import type { Stream } from '../../../src/server/transport/handler-types.ts';
 import { NEVER_MS, untilSteady } from '../../support/fake-time.ts';
 import { until } from '../../support/wait.ts';
 import { callFrame, encodeFrame, FLAG, FRAME, PREFACE, RawClient } from './raw-client.ts';

@@ -1,13 +1,13 @@
 /** A server on a free port with methods for testing the transport. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Channel, ChannelOptions } from '../../../src/client/channel.ts';
+import { RpcError, STATUS } from '../../../src/rpc/status.ts';
+import type { Call, Methods } from '../../../src/server/transport/handler-types.ts';
 import {
   type RpcServer,
   type ServerOptions,
   startRpcServer,
 } from '../../../src/server/transport/http2-server.ts';
-import type { Call, Methods } from '../../../src/server/transport/handler-types.ts';
-import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { openChannel } from '../../support/channel.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
 

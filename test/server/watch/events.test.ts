@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
 import { event } from '../../../src/format/proto/mvccpb.ts';
-import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { type PastEvents, readEvents } from '../../../src/server/watch/events.ts';
+import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { WatchedStore } from '../../store/mvcc/watched-store.ts';
 

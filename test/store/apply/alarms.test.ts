@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { alarmResponse } from '../../../src/format/proto/maintenance-service.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { Alarms } from '../../../src/store/apply/alarms.ts';
 import { put, type Request, StateMachine } from './state-machine.ts';
 

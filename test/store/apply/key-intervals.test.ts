@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { intervalOf, KeyIntervals, pointOf } from '../../../src/store/apply/key-intervals.ts';
-import { text } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { text } from '../database-builder.ts';
 
 type Range = readonly [key: string, rangeEnd?: string];
 

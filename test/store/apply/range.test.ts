@@ -4,10 +4,10 @@ import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER, SORT_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { answerRange } from '../../../src/store/apply/range.ts';
+import * as fc from '../../support/fast-check.ts';
 import { text } from '../database-builder.ts';
 import { bytesOf, type NaiveRecord } from '../naive-store.ts';
 import { TwinStore } from '../twin-store.ts';
-import * as fc from '../../support/fast-check.ts';
 
 const requestOf = (input: MessageInit<RangeRequest>): RangeRequest =>
   rangeRequest.decode(rangeRequest.encode(input));

@@ -14,10 +14,10 @@ import {
   type Compare,
   type RequestOp,
 } from '../../../src/format/proto/rpcpb.ts';
+import * as fc from '../../support/fast-check.ts';
 import { text } from '../database-builder.ts';
 import { bytesOf, NaiveStore } from '../naive-store.ts';
 import { grant, put, remove, type Request, StateMachine } from './state-machine.ts';
-import * as fc from '../../support/fast-check.ts';
 
 const op = (key: string, value = 'v'): object => ({ requestPut: { key: text(key), value: text(value) } });
 

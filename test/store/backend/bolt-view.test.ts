@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/source.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { CorruptError } from '../../../src/errors.ts';
-import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import type { ScanRange } from '../../../src/store/backend/backend.ts';
+import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { unpackSparsely } from '../../check/directories.ts';
 import { boltFile, latin1, readBolt } from '../../support/bolt-spec.ts';
 import { readFixture, VERSIONS } from '../../support/fixtures.ts';

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Pacer } from '../../../src/bytes/pacer.ts';
-import { MemorySource } from '../../../src/bytes/source.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { latin1, readBolt } from '../../support/bolt-spec.ts';
+import * as fc from '../../support/fast-check.ts';
 import { rewriteDatabase } from '../../support/rewrite-database.ts';
 import { buildDatabase, openBytes, type Pair, text } from '../database-builder.ts';
-import * as fc from '../../support/fast-check.ts';
 
 type Rows = Map<string, string>;
 type Row = [key: string, value: string];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { linkSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk.ts';
+import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/ops/context.ts';
 import { defragment } from '../../../src/ops/maintenance/defrag.ts';

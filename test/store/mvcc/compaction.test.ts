@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import * as fc from '../../support/fast-check.ts';
 import { text } from '../database-builder.ts';
 import { TwinStore } from '../twin-store.ts';
-import * as fc from '../../support/fast-check.ts';
 
 /** Returns a store that is too large to compact in one step. */
 function grown(): TwinStore {

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { crc32c } from '../../../src/bytes/crc32c.ts';
-import { realDisk } from '../../../src/bytes/disk.ts';
-import { Pacer } from '../../../src/bytes/pacer.ts';
+import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { CorruptError, ToolError, UsageError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
+import { openDatabase } from '../../../src/store/database.ts';
 import { hashKv, type RevisionHash } from '../../../src/store/mvcc/hash.ts';
 import { KeyValues } from '../../../src/store/mvcc/key-values.ts';
-import { openDatabase } from '../../../src/store/database.ts';
 import { unpackSparsely } from '../../check/directories.ts';
+import * as fc from '../../support/fast-check.ts';
 import { fixture, readFixture, VERSIONS } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 import {
@@ -24,7 +25,6 @@ import {
   text,
 } from '../database-builder.ts';
 import { histories, type History, type HistoryRecord, play } from './histories.ts';
-import * as fc from '../../support/fast-check.ts';
 
 async function hashAt({ source }: BoltFile, revision: number): Promise<RevisionHash> {
   return hashKv(new BoltFile(source), { revision, pacer: new Pacer() });

@@ -1,6 +1,6 @@
 /** Generates histories of transactions and compactions, and computes the resulting records of bucket `key`. */
-import { type Pair, deletion, put } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { type Pair, deletion, put } from '../database-builder.ts';
 
 interface Change {
   key: string;

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk.ts';
-import { Pacer } from '../../../src/bytes/pacer.ts';
-import { crc32c } from '../../../src/bytes/crc32c.ts';
+import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import type { BackendView, Pair } from '../../../src/store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../../src/store/mvcc/key-directory.ts';
-import { bump, deletion, put } from '../database-builder.ts';
 import { Random } from '../../support/mutate.ts';
 import { SEED } from '../../support/tier.ts';
+import { bump, deletion, put } from '../database-builder.ts';
 
 const random = new Random(SEED);
 

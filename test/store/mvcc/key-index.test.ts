@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Indexed, KeyIndex } from '../../../src/store/mvcc/key-index.ts';
 import { leaseWords } from '../../../src/store/mvcc/key-value.ts';
-import { text } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { text } from '../database-builder.ts';
 
 const nameOf = (number: number): string => `k${String(number).padStart(5, '0')}`;
 

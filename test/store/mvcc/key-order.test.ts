@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyArena } from '../../../src/store/mvcc/key-arena.ts';
 import { sortKeys } from '../../../src/store/mvcc/key-order.ts';
-import { text } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { text } from '../database-builder.ts';
 
 function sorted(names: readonly string[]): string[] {
   const arena = new KeyArena();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Pacer } from '../../../src/bytes/pacer.ts';
-import { MemorySource } from '../../../src/bytes/source.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
@@ -9,9 +9,9 @@ import type { KeyChange } from '../../../src/store/mvcc/key-change.ts';
 import { KeyValues, rangeOf } from '../../../src/store/mvcc/key-values.ts';
 import { decodeMark } from '../../../src/store/mvcc/marks.ts';
 import { latin1 } from '../../support/bolt-spec.ts';
+import * as fc from '../../support/fast-check.ts';
 import { buildDatabase, bump, compactedAt, deletion, type Pair, put, text } from '../database-builder.ts';
 import { histories, type History, play, type Step } from './histories.ts';
-import * as fc from '../../support/fast-check.ts';
 
 type Rows = Array<[key: string, value: string]>;
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LiveKeys } from '../../../src/store/mvcc/live-keys.ts';
 import { RecordView } from '../../../src/store/mvcc/record.ts';
-import { bump, deletion, type Pair, put } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { bump, deletion, type Pair, put } from '../database-builder.ts';
 
 function countLive(records: readonly Pair[]): number {
   const keys = new LiveKeys();

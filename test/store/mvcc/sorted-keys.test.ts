@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { SortedKeys } from '../../../src/store/mvcc/sorted-keys.ts';
-import { text } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { text } from '../database-builder.ts';
 
 const nameOf = (number: number): string => String(number).padStart(6, '0');
 

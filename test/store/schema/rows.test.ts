@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
 import { encodeIndex, indexOf, readRows } from '../../../src/store/schema/rows.ts';
-import { buildDatabase, openBytes, type Pair, text } from '../database-builder.ts';
 import * as fc from '../../support/fast-check.ts';
+import { buildDatabase, openBytes, type Pair, text } from '../database-builder.ts';
 
 test('reads rows in order across pages, each with its file offset', () => {
   const users = Array.from({ length: 300 }, (_, i): Pair => [

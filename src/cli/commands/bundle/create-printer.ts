@@ -1,5 +1,5 @@
 /** Formats the report of `bundle create`. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { CreateReport } from '../../../ops/bundle/create.ts';
 import type { Manifest } from '../../../ops/bundle/manifest.ts';

@@ -3,14 +3,14 @@ import { UsageError } from '../../../errors.ts';
 import type { Container } from '../../../ops/bundle/create.ts';
 import type { Destination } from '../../../ops/bundle/delivery.ts';
 import { formOf } from '../../../ops/output-name.ts';
-import { askedServer } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
+import { askedServer } from '../../connection-flags.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeData, writeError, writeReport } from '../../output.ts';
-import { bundleEntry, bundleText } from './create-printer.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { VERSION } from '../../version.ts';
+import { bundleEntry, bundleText } from './create-printer.ts';
 
 const FLAGS = {
   output: {

@@ -1,5 +1,5 @@
 /** The `db dump` command; the output matches `bbolt dump`. */
-import { compareBytes } from '../../../bytes/order.ts';
+import { compareBytes } from '../../../bytes/memory/order.ts';
 import type { Block } from '../../../ops/inspect/db/dump.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';

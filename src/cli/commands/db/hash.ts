@@ -1,5 +1,5 @@
 /** The `db hash` command. */
-import { escapeControls } from '../../../bytes/go-text.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import type { DatabaseHash } from '../../../ops/inspect/db/hash.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { chooseRowPrinter } from '../../print/rows.ts';

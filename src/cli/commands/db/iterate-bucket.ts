@@ -1,9 +1,9 @@
 /** The `db iterate-bucket` command. */
+import type { DecodedRow } from '../../../ops/inspect/db/decoded-row.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
+import type { Ending } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { formatText, quotedParts } from '../../print/byte-format.ts';
-import type { DecodedRow } from '../../../ops/inspect/db/decoded-row.ts';
-import type { Ending } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { openRows } from '../../print/rows.ts';

@@ -5,9 +5,9 @@ import type { Flags } from '../../flags.ts';
 import { writeOut, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
-import { mapText, runEntry } from './map-printer.ts';
 import { formatOf } from '../../print/printer.ts';
 import { terminalOf } from '../../terminal.ts';
+import { mapText, runEntry } from './map-printer.ts';
 
 const FLAGS = {
   output: {

@@ -1,7 +1,7 @@
 /** The `db page` command; the output matches `bbolt page`. */
 import { UsageError } from '../../../errors.ts';
-import type { Note } from '../../../format/proto/annotate.ts';
 import type { Page } from '../../../format/bolt/page.ts';
+import type { Note } from '../../../format/proto/annotate.ts';
 import type { ExplainedPage } from '../../../ops/inspect/db/explain.ts';
 import type { ShownPage } from '../../../ops/inspect/db/page.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';

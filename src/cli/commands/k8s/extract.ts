@@ -1,6 +1,6 @@
 /** The `k8s extract` command. */
-import { plural } from '../../../bytes/humanize.ts';
-import { pathArgument } from '../../../bytes/shell.ts';
+import { plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';

@@ -1,5 +1,5 @@
 /** The `k8s kinds` command. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { KindRow } from '../../../ops/inspect/k8s/kinds.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';

@@ -1,5 +1,5 @@
 /** The `k8s ls` command. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { KubeHead } from '../../../format/kube/value.ts';
 import type { ObjectRow } from '../../../ops/inspect/k8s/ls.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';

@@ -2,10 +2,10 @@
 import type { KeyEvent } from '../../../ops/inspect/kv/events.ts';
 import type { CommandCall } from '../../command.ts';
 import { writeSoon } from '../../output.ts';
+import { shownText } from '../../print/go-text.ts';
 import { type HexOption, writeJsonKey, writeKeyFields, writeSimpleKey } from '../../print/key-value.ts';
 import { openList } from '../../print/list.ts';
 import type { Format } from '../../print/printer.ts';
-import { shownText } from '../../print/go-text.ts';
 
 export interface EventPrinter {
   /** Prints an event. Returns false once stdout is closed. */

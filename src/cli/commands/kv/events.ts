@@ -6,9 +6,9 @@ import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { DamageReport } from '../../print/damage.ts';
-import { EVENT_PRINTERS } from './events-printer.ts';
 import { formatOf } from '../../print/printer.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { EVENT_PRINTERS } from './events-printer.ts';
 
 const FLAGS = {
   'from-rev': SHARED_FLAGS['from-rev'],

@@ -2,13 +2,13 @@
 import type { HistoryEvent } from '../../../ops/inspect/kv/history.ts';
 import type { CommandCall } from '../../command.ts';
 import { writeSoon } from '../../output.ts';
-import { terminalOf } from '../../terminal.ts';
 import { keyItems } from '../../print/key-items.ts';
 import { keyText } from '../../print/key-text.ts';
 import { type ListPrinter, openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
 import type { Item } from '../../print/report.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeItems, valueChangeText } from '../../print/value-changes.ts';
+import { terminalOf } from '../../terminal.ts';
 
 const CHANGE_OF = { create: 'added', update: 'changed', delete: 'removed' } as const;
 const REVISION_WIDTH = 8;

@@ -6,9 +6,9 @@ import type { Flags } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
-import { openHistory } from './history-printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { readUntil } from '../../until.ts';
+import { openHistory } from './history-printer.ts';
 
 const FLAGS = {
   prefix: SHARED_FLAGS.prefix,

@@ -1,5 +1,5 @@
 /** The `kv ls` command. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { TreeNode } from '../../../ops/inspect/kv/tree.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Ending } from '../../exit.ts';

@@ -1,7 +1,7 @@
 /** Formats the preview and the report of `kv restore`. */
-import { plural } from '../../../bytes/humanize.ts';
-import { showBytes } from '../../../bytes/order.ts';
-import { pathArgument } from '../../../bytes/shell.ts';
+import { showBytes } from '../../../bytes/memory/order.ts';
+import { plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../../ops/cluster/restore-keys.ts';
 import type { KeyAction, KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { flagText } from '../../flags.ts';

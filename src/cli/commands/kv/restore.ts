@@ -1,16 +1,18 @@
 /** The `kv restore` command. */
 import { statSync } from 'node:fs';
-import { argument, pathArgument } from '../../../bytes/shell.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { scanOf } from '../../../store/mvcc/key-values.ts';
-import { askedCluster } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
+import { askedCluster } from '../../connection-flags.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { readUntil } from '../../until.ts';
 import {
   dryRunText,
   keysBesideTable,
@@ -19,8 +21,6 @@ import {
   restoredKeysEntry,
   restoredKeysText,
 } from './restore-printer.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
-import { readUntil } from '../../until.ts';
 
 const FLAGS = {
   prefix: SHARED_FLAGS.prefix,

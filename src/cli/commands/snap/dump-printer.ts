@@ -1,10 +1,10 @@
 /** Formats a raft snapshot. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import { isObject, type Member } from '../../../format/proto/member-json.ts';
 import { type SnapReport, valuesIn } from '../../../ops/inspect/wal/snap-dump.ts';
-import { confStateJson } from '../../print/wal-records.ts';
 import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import { confStateJson } from '../../print/wal-records.ts';
 
 const LABEL_WIDTH = 11;
 const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;

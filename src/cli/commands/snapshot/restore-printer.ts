@@ -1,7 +1,7 @@
 /** Formats the report of `snapshot restore`. */
 import { join } from 'node:path';
-import { escapeControls } from '../../../bytes/go-text.ts';
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { RestoreReport } from '../../../ops/snapshot/restore.ts';
 import { describeOrigin } from '../../../store/schema/origin.ts';

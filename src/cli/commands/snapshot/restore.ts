@@ -1,5 +1,5 @@
 /** The `snapshot restore` command. */
-import { argument, pathArgument } from '../../../bytes/shell.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { RestoreOptions, RestoreTarget } from '../../../ops/snapshot/restore.ts';
 import { parseOwner } from '../../../ops/snapshot/restore/owner.ts';
@@ -8,10 +8,10 @@ import { type Flags, flagText, invalidValue } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { restoreEntries, restoreJson, restoreText } from './restore-printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { readUntil } from '../../until.ts';
+import { restoreEntries, restoreJson, restoreText } from './restore-printer.ts';
 
 const FLAGS = {
   'data-dir': { ...SHARED_FLAGS['data-dir'], writes: 'plain' },

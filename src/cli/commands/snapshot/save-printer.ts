@@ -1,7 +1,7 @@
 /** Formats the report of a backup saved from a data directory: applied, rejected and skipped WAL entries. */
-import { BASE_NAMES } from '../../../state/member-replay.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { SaveReport } from '../../../ops/snapshot/save.ts';
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { BASE_NAMES } from '../../../state/member-replay.ts';
 import { labeledLine as line } from '../../print/maintenance.ts';
 import type { ReportEntry } from '../../print/report.ts';
 

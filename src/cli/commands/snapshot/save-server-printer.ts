@@ -1,5 +1,5 @@
 /** Formats the report of a backup fetched from a server. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { FetchReport } from '../../../ops/snapshot/fetch.ts';
 import type { ReportEntry } from '../../print/report.ts';
 

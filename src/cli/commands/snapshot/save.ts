@@ -1,14 +1,14 @@
 /** The `snapshot save` command. */
 import { UsageError } from '../../../errors.ts';
-import { askedServer } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
+import { askedServer } from '../../connection-flags.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
-import { fetchEntry, fetchText } from './save-server-printer.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { saveEntry, saveText } from './save-printer.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { parseTargetVersion } from '../../target-version.ts';
+import { saveEntry, saveText } from './save-printer.ts';
+import { fetchEntry, fetchText } from './save-server-printer.ts';
 
 const FLAGS = {
   ...CONNECTION_FLAGS,

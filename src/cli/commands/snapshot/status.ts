@@ -1,8 +1,8 @@
 /** The `snapshot status` command. */
-import { pathArgument } from '../../../bytes/shell.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import { CorruptError } from '../../../errors.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
-import { humanizeBytes } from '../../../bytes/humanize.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Item, Report } from '../../print/report.ts';

@@ -1,5 +1,5 @@
 /** Formats a summary of backups in the text format of Prometheus. docs/nightly.md lists the metrics. */
-import { escapeControls } from '../../../bytes/go-text.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];

@@ -1,6 +1,6 @@
 /** Formats a summary of backups as text, JSON or table rows. */
-import { escapeControls } from '../../../bytes/go-text.ts';
-import { humanizeBytes, plural } from '../../../bytes/humanize.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
+import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
 import type { ReportEntry } from '../../print/report.ts';
 

@@ -1,17 +1,20 @@
 /** The `snapshot verify` command. */
 import { dirname, resolve } from 'node:path';
-import { isFile } from '../../../bytes/directory.ts';
-import { escapeControls } from '../../../bytes/go-text.ts';
+import { isFile } from '../../../bytes/disk/directory.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { UsageError } from '../../../errors.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
 import type { verifySnapshot } from '../../../ops/snapshot/verify.ts';
-import { askedCluster } from '../../connection-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
+import { askedCluster } from '../../connection-flags.ts';
 import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
 import { writeError, writeReport } from '../../output.ts';
+import { choosePrinter, type Format, formatOf } from '../../print/printer.ts';
+import { verdictPrinter } from '../../print/verdicts.ts';
+import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { backupMetrics } from './verify-metrics-printer.ts';
 import {
   backupCountLine,
@@ -21,9 +24,6 @@ import {
   backupWarnings,
   tooOldText,
 } from './verify-summary-printer.ts';
-import { choosePrinter, type Format, formatOf } from '../../print/printer.ts';
-import { verdictPrinter } from '../../print/verdicts.ts';
-import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 
 const FLAGS = {
   summary: { kind: 'boolean', text: 'Print one line per backup, damaged ones first, and the totals' },

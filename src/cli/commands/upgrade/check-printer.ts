@@ -1,7 +1,7 @@
 /** Formats the report of `upgrade check`: obstacles, hints and a verdict. */
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
-import { humanizeBytes } from '../../../bytes/humanize.ts';
 import type { ReportEntry, ReportValue } from '../../print/report.ts';
 import { findingLines, reportLine } from '../../print/verify.ts';
 

@@ -6,10 +6,10 @@ import type { Ending } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { upgradeEntry, upgradeText } from './check-printer.ts';
 import type { ConfigVerdict } from '../../serve/config-upgrade.ts';
 import { describeLostFlags } from '../../serve/known-flags.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { upgradeEntry, upgradeText } from './check-printer.ts';
 
 const FLAGS = {
   to: { kind: 'choice', words: ['3.5', '3.6', '3.7'], text: 'Check against this etcd version' },

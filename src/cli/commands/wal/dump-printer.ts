@@ -2,8 +2,8 @@
  * Prints WAL entries byte for byte as etcd-dump-logs 3.6 does (etcd v3.6 tools/etcd-dump-logs/main.go). Large values
  * are written in chunks.
  */
-import { quote, encodeString } from '../../../bytes/go-text.ts';
-import { latin1 } from '../../../bytes/order.ts';
+import { latin1 } from '../../../bytes/memory/order.ts';
+import { quote, encodeString } from '../../../bytes/text/go-text.ts';
 import { formatId } from '../../../format/ids.ts';
 import { encodeConfState } from '../../../format/proto/member-json.ts';
 import { type PartSink, writeText } from '../../../format/proto/prototext.ts';

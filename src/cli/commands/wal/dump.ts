@@ -9,10 +9,10 @@ import { type Flags, flagText } from '../../flags.ts';
 import { writeSoon } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
-import { logEntryRow, logFootText, logHeadText, writeLogEntry } from './dump-printer.ts';
-import { writeJsonRecord, writeRawRecord } from '../../print/wal-records.ts';
 import { type Format, formatOf } from '../../print/printer.ts';
+import { writeJsonRecord, writeRawRecord } from '../../print/wal-records.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { logEntryRow, logFootText, logHeadText, writeLogEntry } from './dump-printer.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],

@@ -1,5 +1,5 @@
 /** The `wal explain` command. */
-import { escapeControls } from '../../../bytes/go-text.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { UsageError } from '../../../errors.ts';
 import type { ExplainedGap, ExplainedRecord } from '../../../ops/inspect/wal/explain.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';

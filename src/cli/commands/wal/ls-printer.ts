@@ -1,6 +1,6 @@
 /** Formats the report of `wal ls`: one row per segment, then the other files in the directory. */
-import { escapeControls } from '../../../bytes/go-text.ts';
-import { humanizeBytes } from '../../../bytes/humanize.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { EntryKind } from '../../../format/datadir.ts';
 import { formatId } from '../../../format/ids.ts';
 import { type LogReport, type SegmentReport, WALS_MAX } from '../../../ops/inspect/wal/ls.ts';

@@ -5,9 +5,9 @@ import type { Flags } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { encodeJson } from '../../print/json.ts';
-import { logJson, logText, segmentEntry } from './ls-printer.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { logJson, logText, segmentEntry } from './ls-printer.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],

@@ -2,7 +2,7 @@
  * Groups members with identical data by hashing each at the highest revision they have in common. Equal hashes say
  * nothing about later revisions, so the members of a group must also be free of conflicts.
  */
-import { Pacer } from '../../../bytes/pacer.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError } from '../../../errors.ts';
 import { assertUnchanged } from '../../../store/database.ts';
 import { hashKv } from '../../../store/mvcc/hash.ts';

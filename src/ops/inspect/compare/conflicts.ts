@@ -1,8 +1,8 @@
 /** Finds members that cannot be of one history, whatever their hashes at a common revision are. */
-import { Pacer } from '../../../bytes/pacer.ts';
-import { readUsableWal } from '../../../member/wal-reading.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { EffectiveWal } from '../../../member/effective-wal.ts';
+import { readUsableWal } from '../../../member/wal-reading.ts';
 import { compareWals } from '../../../recovery/inputs/shared-history.ts';
 import type { ComparedMember } from './member.ts';
 

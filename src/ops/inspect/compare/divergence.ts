@@ -3,8 +3,8 @@
  * read once, side by side. They are read from the newest record to the oldest, because that order shows which records
  * survive a compaction. Memory use is 16 bytes for each key that was not written since the compaction.
  */
-import type { Pacer } from '../../../bytes/pacer.ts';
-import type { Source } from '../../../bytes/source.ts';
+import type { Source } from '../../../bytes/disk/source.ts';
+import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { KeyTable, RECORD_START } from '../../../store/mvcc/key-table.ts';
 import { type RecordChange, type RecordRange, RecordsBack } from './records.ts';
 

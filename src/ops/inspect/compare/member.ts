@@ -1,16 +1,16 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
-import { Pacer } from '../../../bytes/pacer.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { CorruptError, type Finding, ToolError } from '../../../errors.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { readFinalMembers } from '../../../member/reader.ts';
 import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { BUCKETS } from '../../../store/schema/buckets.ts';
 import { readRows } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
-import { readFinalMembers } from '../../../member/reader.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
 /** A position in the raft log. */

@@ -3,9 +3,9 @@
  * have, even if they compacted at different revisions. Above the compaction revision, every record is visited. At or
  * below it, only the newest record of each key is visited, and only if that record is not a deletion.
  */
-import { crc32c } from '../../../bytes/crc32c.ts';
-import { compareRuns, latin1 } from '../../../bytes/order.ts';
-import type { Source } from '../../../bytes/source.ts';
+import type { Source } from '../../../bytes/disk/source.ts';
+import { crc32c } from '../../../bytes/hash/crc32c.ts';
+import { compareRuns, latin1 } from '../../../bytes/memory/order.ts';
 import { BoltFile, type Leaves } from '../../../format/bolt/file.ts';
 import type { Page } from '../../../format/bolt/page.ts';
 import { KeyTable, RECORD_START } from '../../../store/mvcc/key-table.ts';

@@ -1,12 +1,12 @@
 /** Decodes rows of etcd's buckets and formats them like etcd-dump-db (etcd v3.6 tools/etcd-dump-db). */
-import { encodeString } from '../../../bytes/go-text.ts';
-import { latin1 } from '../../../bytes/order.ts';
+import { latin1 } from '../../../bytes/memory/order.ts';
+import { encodeString } from '../../../bytes/text/go-text.ts';
 import { CorruptError } from '../../../errors.ts';
 import { type Permission, permission, role, user } from '../../../format/proto/authpb.ts';
 import { lease } from '../../../format/proto/leasepb.ts';
 import { writeText } from '../../../format/proto/prototext.ts';
-import { RecordView } from '../../../store/mvcc/record.ts';
 import { FINISHED_KEY, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
+import { RecordView } from '../../../store/mvcc/record.ts';
 import { indexOf } from '../../../store/schema/rows.ts';
 
 /** Text fragments. Byte arrays are printed as with Go's `%q`. */

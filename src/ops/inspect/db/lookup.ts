@@ -1,5 +1,5 @@
 /** Looks up a bucket by its path and a key in a bucket. */
-import { quote } from '../../../bytes/go-text.ts';
+import { quote } from '../../../bytes/text/go-text.ts';
 import { CorruptError, ToolError, type Where } from '../../../errors.ts';
 import { type BoltFile, type Bucket, describeBucket } from '../../../format/bolt/file.ts';
 import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';

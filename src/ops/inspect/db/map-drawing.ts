@@ -1,7 +1,7 @@
 /** Draws a page map as SVG: rows of cells and a legend with counts. */
-import { humanizeBytes } from '../../../bytes/humanize.ts';
-import type { PageMap } from './map.ts';
+import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { type Cell, type Grid, gridOf } from './map-cells.ts';
+import type { PageMap } from './map.ts';
 
 /** A palette that is readable with red-green colour blindness. */
 const COLOURS: Readonly<Record<Cell, string>> = {

@@ -1,6 +1,6 @@
 /** Finds the bucket that owns a page. */
-import { BoltFile, type Bucket, bucketsIn } from '../../../format/bolt/file.ts';
 import { type BucketPlace, pathOf } from '../../../format/bolt/bucket-walk.ts';
+import { BoltFile, type Bucket, bucketsIn } from '../../../format/bolt/file.ts';
 import { FIRST_DATA_PAGE } from '../../../format/bolt/layout.ts';
 import type { Page } from '../../../format/bolt/page.ts';
 import { elementsOf } from '../../../format/bolt/raw-pages.ts';

@@ -2,14 +2,14 @@
  * Reads a bbolt file without locking it, then checks that it did not change. A concurrent writer can cause false
  * findings, so findings are buffered until the file is known to be unchanged.
  */
-import { Pacer } from '../../../bytes/pacer.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
+import { advised } from '../../../check/advice.ts';
 import { type Finding, type FindingSink, ToolError } from '../../../errors.ts';
 import type { BoltFile } from '../../../format/bolt/file.ts';
+import { openStill } from '../../../input/consistent-copy.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { assertUnchanged, type Database } from '../../../store/database.ts';
-import { advised } from '../../../check/advice.ts';
 import type { Context } from '../../context.ts';
-import { openStill } from '../../../input/consistent-copy.ts';
 
 /** Maximum number of buffered findings. */
 const WAITING_MAX = 1000;

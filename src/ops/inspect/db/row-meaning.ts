@@ -1,5 +1,5 @@
 /** Describes rows of etcd's buckets in a few words, for annotated page dumps. */
-import { quote, startOfText } from '../../../bytes/go-text.ts';
+import { quote, startOfText } from '../../../bytes/text/go-text.ts';
 import { CorruptError } from '../../../errors.ts';
 import type { RowMeaning } from '../../../format/bolt/annotate.ts';
 import { RecordView } from '../../../store/mvcc/record.ts';

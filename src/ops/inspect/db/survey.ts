@@ -1,11 +1,11 @@
 /** Classifies every page of a file in one walk over all buckets. Memory use is one byte per page. */
-import type { FindingSink } from '../../../errors.ts';
 import { checkSize } from '../../../check/database.ts';
+import type { FindingSink } from '../../../errors.ts';
 import { BucketWalk, type BucketPlace } from '../../../format/bolt/bucket-walk.ts';
-import { CLAIM } from '../../../format/bolt/reachable-pages.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import { checkMetas } from '../../../format/bolt/meta.ts';
+import { CLAIM } from '../../../format/bolt/reachable-pages.ts';
 import type { Reading } from './reading.ts';
 
 /**

@@ -2,15 +2,14 @@
  * `diff`: compares the keys of two states. Values with the same size, CRC-32C and revision are assumed equal. If only
  * the revision differs, the values are read and compared.
  */
-import { Pacer } from '../../../bytes/pacer.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
+import type { State } from '../../../state/state.ts';
 import type { KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import type { Context } from '../../context.ts';
 import { ValueReader } from '../kv/value-reader.ts';
 import { groupingOf, type GroupingOptions } from '../space/grouping.ts';
-import type { State } from '../../../state/state.ts';
 import { firstDifference, type StoredValue } from '../value-diff/stored.ts';
 import type { ValueChange } from '../value-diff/values.ts';
-import type { MatchedKey } from './pairs.ts';
 import {
   type ChangeKind,
   type ChangeCounts,
@@ -18,6 +17,7 @@ import {
   type GroupReport,
   noChanges,
 } from './group-counts.ts';
+import type { MatchedKey } from './pairs.ts';
 import { readSides, type Side, type SidesOptions } from './sides.ts';
 
 export interface DiffOptions extends SidesOptions {

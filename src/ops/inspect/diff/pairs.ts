@@ -1,5 +1,5 @@
 /** Merges the keys of two states into pairs, in byte order. */
-import { ascending } from '../../../bytes/order.ts';
+import { ascending } from '../../../bytes/memory/order.ts';
 import type { BackendView } from '../../../store/backend/backend.ts';
 import { type KeyDirectoryOptions, KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';

@@ -1,11 +1,11 @@
 /** `k8s extract`: writes objects to a new directory, one manifest file per object. */
-import { type StagedDirectory, stageDirectory } from '../../../bytes/staging.ts';
+import { type StagedDirectory, stageDirectory } from '../../../bytes/disk/staging.ts';
 import { CorruptError, findingOf } from '../../../errors.ts';
 import { servedDefinition } from '../../../format/kube/definition.ts';
-import { toYaml } from '../../../format/kube/yaml.ts';
 import { membersOf } from '../../../format/kube/members.ts';
 import type { RegistryKey } from '../../../format/kube/registry.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
+import { toYaml } from '../../../format/kube/yaml.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
 import type { Context } from '../../context.ts';
 import { assertAbsentOrEmpty } from '../../output-path.ts';

@@ -1,5 +1,5 @@
 /** Builds manifest file names that sort in apply order and are valid on any file system. */
-import { crc32c } from '../../../bytes/crc32c.ts';
+import { crc32c } from '../../../bytes/hash/crc32c.ts';
 import type { RegistryKey } from '../../../format/kube/registry.ts';
 
 /**

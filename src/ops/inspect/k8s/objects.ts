@@ -1,7 +1,7 @@
 /** Reads the Kubernetes objects of a state in key order. */
-import { prefixEnd } from '../../../bytes/order.ts';
-import { Pacer } from '../../../bytes/pacer.ts';
-import { pathArgument } from '../../../bytes/shell.ts';
+import { prefixEnd } from '../../../bytes/memory/order.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import { ToolError } from '../../../errors.ts';
 import { membersOf } from '../../../format/kube/members.ts';
 import { parseRegistryKey, type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
@@ -14,9 +14,9 @@ import {
 } from '../../../format/kube/value.ts';
 import type { JsonValue } from '../../../format/proto/json-ids.ts';
 import { type Deletion, findDeletion } from '../../../state/deletion.ts';
+import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import type { Context } from '../../context.ts';
-import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { type IsMeant, meaningOf } from './resource-words.ts';
 
 export interface ObjectsOptions extends StateOptions {

@@ -2,16 +2,16 @@
  * `kv get`: answers a RangeRequest from a file, as a server with the same data would. Keys and values are streamed, so
  * memory use does not depend on their number or size.
  */
-import { compareBytes } from '../../../bytes/order.ts';
-import { Pacer } from '../../../bytes/pacer.ts';
+import { compareBytes } from '../../../bytes/memory/order.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
 import type { ResponseHeader } from '../../../format/proto/kvpb.ts';
 import type { RangeRequest } from '../../../format/proto/rpcpb.ts';
+import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { planOf, type RangePlan } from '../../../store/apply/range-plan.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../../store/mvcc/key-values.ts';
 import type { Context } from '../../context.ts';
-import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { headerOf } from './header.ts';
 import { type Order, OrderedKeys } from './ordered.ts';
 import type { ShownKey } from './shown-key.ts';

@@ -2,10 +2,10 @@
 import type { FindingSink } from '../../../errors.ts';
 import type { ResponseHeader } from '../../../format/proto/kvpb.ts';
 import { listSegments } from '../../../format/wal/reader.ts';
-import { schemaRows } from '../../../store/backend/stored-rows.ts';
 import { walOwnerOf } from '../../../member/identity.ts';
-import { decodeSchema } from '../../../store/schema/state.ts';
 import type { State } from '../../../state/state.ts';
+import { schemaRows } from '../../../store/backend/stored-rows.ts';
+import { decodeSchema } from '../../../store/schema/state.ts';
 
 /** Returns the header. Malformed member rows are passed to `report`. */
 export function headerOf(

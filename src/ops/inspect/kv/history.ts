@@ -1,7 +1,8 @@
 /** `kv history`: lists the stored versions of a key or of all keys with a prefix. */
-import { Pacer } from '../../../bytes/pacer.ts';
-import { latin1 } from '../../../bytes/order.ts';
+import { latin1 } from '../../../bytes/memory/order.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, type FindingSink } from '../../../errors.ts';
+import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import type { Pair, ScanRange } from '../../../store/backend/backend.ts';
 import { keyFilter } from '../../../store/mvcc/key-directory.ts';
 import { joinLease } from '../../../store/mvcc/key-value.ts';
@@ -9,10 +10,9 @@ import { decodeMark, FINISHED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision, type RecordView } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { Context } from '../../context.ts';
+import type { ValueChange } from '../value-diff/values.ts';
 import { PreviousRecords } from './previous.ts';
 import { shownKeyParts } from './shown-key.ts';
-import { readState, type State, type StateOptions } from '../../../state/state.ts';
-import type { ValueChange } from '../value-diff/values.ts';
 
 export interface HistoryOptions extends Pick<StateOptions, 'until' | 'encryptionConfig'> {
   /** Key range. Undefined bounds are open. */

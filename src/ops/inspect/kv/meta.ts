@@ -1,5 +1,5 @@
 /** `meta ls`: lists and decodes etcd's metadata fields. */
-import { latin1 } from '../../../bytes/order.ts';
+import { latin1 } from '../../../bytes/memory/order.ts';
 import { CorruptError, type FindingSink, findingOf } from '../../../errors.ts';
 import type { ConfState } from '../../../format/proto/raftpb.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';

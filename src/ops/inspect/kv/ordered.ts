@@ -1,7 +1,7 @@
 /** Sorts keys in a custom order. Entries are spilled to a temporary file, so memory use is two numbers per key. */
 import { deserialize, serialize } from 'node:v8';
-import type { Disk } from '../../../bytes/disk.ts';
-import { ScratchFile } from '../../../bytes/scratch-file.ts';
+import type { Disk } from '../../../bytes/disk/disk.ts';
+import { ScratchFile } from '../../../bytes/disk/scratch-file.ts';
 import type { KeyEntry } from '../../../store/mvcc/key-directory.ts';
 
 /** Size of the write buffer in bytes. */

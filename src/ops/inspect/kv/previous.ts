@@ -2,13 +2,13 @@
  * Finds the previous version of a key. A hash table holds the location of each key's newest record and uses 50 bytes
  * per key. The table does not store the keys themselves, so each match is confirmed by reading the record.
  */
-import { compareRuns, latin1 } from '../../../bytes/order.ts';
-import { readAt } from '../../../bytes/source.ts';
+import { readAt } from '../../../bytes/disk/source.ts';
+import { compareRuns, latin1 } from '../../../bytes/memory/order.ts';
+import type { State, StoredAt } from '../../../state/state.ts';
 import type { Pair } from '../../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../../store/mvcc/key-table.ts';
 import { joinLease, valueFieldSize } from '../../../store/mvcc/key-value.ts';
 import { encodeRevision, RecordView } from '../../../store/mvcc/record.ts';
-import type { State, StoredAt } from '../../../state/state.ts';
 import { PART_SIZE, shownKeyParts, type ShownKey } from './shown-key.ts';
 
 const RECORD_WORDS = 10;

@@ -2,12 +2,12 @@
  * `kv ls`: lists keys as a tree of slash-separated paths, with totals for each directory. A directory is listed before
  * its contents, so there are two passes over the keys: one to count and one to list.
  */
-import { prefixEnd } from '../../../bytes/order.ts';
-import { Pacer } from '../../../bytes/pacer.ts';
+import { prefixEnd } from '../../../bytes/memory/order.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
+import { readState, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import type { Context } from '../../context.ts';
-import { readState, type StateOptions } from '../../../state/state.ts';
 
 export interface TreeOptions extends Pick<StateOptions, 'until'> {
   /** Byte prefix of the keys to list. */

@@ -1,5 +1,5 @@
 /** Measures the pages of a database from the walk of `verify`, instead of reading them again. */
-import type { Disk } from '../../../bytes/disk.ts';
+import type { Disk } from '../../../bytes/disk/disk.ts';
 import type { WalkFollower } from '../../../check/database.ts';
 import { ToolError } from '../../../errors.ts';
 import type { BoltFile } from '../../../format/bolt/file.ts';

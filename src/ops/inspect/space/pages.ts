@@ -2,15 +2,15 @@
  * Accounts for every byte of a database file. Each page is assigned to exactly one owner, so the parts add up to the
  * file size even if the file is damaged. Each page is read once. The pages of bucket `key` are read first.
  */
-import type { Disk } from '../../../bytes/disk.ts';
-import type { Pacer } from '../../../bytes/pacer.ts';
-import type { Source } from '../../../bytes/source.ts';
+import type { Disk } from '../../../bytes/disk/disk.ts';
+import type { Source } from '../../../bytes/disk/source.ts';
+import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { type FindingSink, findingOf } from '../../../errors.ts';
-import { CLAIM, type Claim } from '../../../format/bolt/reachable-pages.ts';
 import { BoltFile, type Bucket } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET, ELEMENT_SIZE, HEADER_SIZE } from '../../../format/bolt/layout.ts';
 import type { Page } from '../../../format/bolt/page.ts';
+import { CLAIM, type Claim } from '../../../format/bolt/reachable-pages.ts';
 import type { Database } from '../../../store/database.ts';
 import { KeyCollector, type KeyDirectory, type Row } from '../../../store/mvcc/key-directory.ts';
 import { RecordView } from '../../../store/mvcc/record.ts';

@@ -1,10 +1,10 @@
 /** Suggests a remedy for each upgrade obstacle, for a running cluster and for a stopped member. */
 import { dirname } from 'node:path';
-import { pathArgument } from '../../../bytes/shell.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import { restoreCommand } from '../../../check/advice.ts';
 import type { Input } from '../../../member/paths.ts';
-import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import type { ObstacleKind } from '../../../member/upgrade.ts';
+import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import { rebuildSteps } from '../../cluster-rebuild.ts';
 import { pathBetween } from './order.ts';
 

@@ -3,18 +3,18 @@
  * steps to take before the upgrade. The rules for starting a server are in `member/upgrade.ts`. This module adds the
  * checks for problems that appear while the server runs.
  */
-import { pathArgument } from '../../../bytes/shell.ts';
-import { type Finding, ToolError } from '../../../errors.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import type { InputKind } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
+import { type Finding, ToolError } from '../../../errors.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { ClusterLog } from '../../../member/cluster-log.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
 import { clusterOf } from '../../../member/membership.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
+import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
-import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
 import type { Context } from '../../context.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';

@@ -3,8 +3,8 @@
  * entries are skipped. The command can also list every raw record. Memory use does not grow with the size of the WAL.
  */
 import { join } from 'node:path';
-import { listNames } from '../../../bytes/directory.ts';
-import { openFile } from '../../../bytes/source.ts';
+import { listNames } from '../../../bytes/disk/directory.ts';
+import { openFile } from '../../../bytes/disk/source.ts';
 import { CorruptError, findingOf, type FindingSink } from '../../../errors.ts';
 import type { Metadata } from '../../../format/proto/memberpb.ts';
 import type { HardState, SnapshotMetadata } from '../../../format/proto/raftpb.ts';
@@ -13,8 +13,8 @@ import type { Position } from '../../../format/wal/reader.ts';
 import type { WalRecord } from '../../../format/wal/segment.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import type { Context } from '../../context.ts';
-import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
 import { EntriesInForce } from './effective-entries.ts';
+import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
 import { entryIndexOf, type RecordContent, recordContent } from './record.ts';
 import { type OpenLog, openLog, walkLog } from './walk.ts';
 

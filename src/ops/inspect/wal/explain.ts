@@ -1,5 +1,5 @@
 /** `wal explain`: annotates the record at a given offset of a segment, field by field, and checks its CRC. */
-import { openFile, readAt, type Source } from '../../../bytes/source.ts';
+import { openFile, readAt, type Source } from '../../../bytes/disk/source.ts';
 import { UsageError } from '../../../errors.ts';
 import { annotateMessage, type Note } from '../../../format/proto/annotate.ts';
 import type { Message } from '../../../format/proto/field.ts';

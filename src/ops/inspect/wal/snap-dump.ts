@@ -1,5 +1,5 @@
 /** `snap dump`: decodes a raft snapshot, even if its checksum is wrong. */
-import { openFile } from '../../../bytes/source.ts';
+import { openFile } from '../../../bytes/disk/source.ts';
 import { CorruptError, findingOf, type FindingSink } from '../../../errors.ts';
 import { type JsonValue, parseJson } from '../../../format/proto/json-ids.ts';
 import { isObject } from '../../../format/proto/member-json.ts';

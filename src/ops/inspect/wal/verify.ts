@@ -1,6 +1,6 @@
 /** `wal verify`: verifies a WAL and checks that it matches the other files of its member. */
-import { verifyLog } from '../../../check/verify-wal.ts';
 import type { Layer, VerifyReport } from '../../../check/report.ts';
+import { verifyLog } from '../../../check/verify-wal.ts';
 import type { Finding } from '../../../errors.ts';
 import { openInput } from '../../../input/input.ts';
 import type { Context } from '../../context.ts';

@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { Pacer } from '../../../bytes/pacer.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import { type FindingSink, ToolError } from '../../../errors.ts';
 import { listSegments, type LogEvent, LogReader, type Segment } from '../../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';

@@ -2,17 +2,17 @@
  * Plans the revision bump, so that clients never see an old revision with new content. `auto` adds a margin to the
  * highest revision that any input knows.
  */
-import { latin1 } from '../../../bytes/order.ts';
-import { Pacer } from '../../../bytes/pacer.ts';
-import type { Source } from '../../../bytes/source.ts';
-import { isDataError } from '../../../state/base.ts';
+import type { Source } from '../../../bytes/disk/source.ts';
+import { latin1 } from '../../../bytes/memory/order.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
+import { openRemnant } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { isDataError } from '../../../state/base.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { Context } from '../../context.ts';
-import { openRemnant } from '../../../input/damaged-input.ts';
 import { newestRevision } from './source.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { argument } from '../../../bytes/shell.ts';
+import { argument } from '../../../bytes/text/shell.ts';
 import { RefusedError, UsageError } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';

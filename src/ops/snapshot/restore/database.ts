@@ -2,15 +2,15 @@
  * Writes the database of a restored member, either packed by a rewrite, or copied page by page and then edited. The
  * result is synced and verified in both cases.
  */
-import type { Disk } from '../../../bytes/disk.ts';
-import type { Pacer } from '../../../bytes/pacer.ts';
-import { openFile } from '../../../bytes/source.ts';
+import type { Disk } from '../../../bytes/disk/disk.ts';
+import { openFile } from '../../../bytes/disk/source.ts';
+import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
-import { CorruptError } from '../../../errors.ts';
-import { BoltFile } from '../../../format/bolt/file.ts';
-import { type BulkResult } from '../../../format/bolt/bulk.ts';
-import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
+import { CorruptError } from '../../../errors.ts';
+import { type BulkResult } from '../../../format/bolt/bulk.ts';
+import { BoltFile } from '../../../format/bolt/file.ts';
+import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import type { Database } from '../../../store/database.ts';
 import {
   boltTarget,

@@ -2,15 +2,15 @@
 import { existsSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { listNames, nearestExisting } from '../../../bytes/directory.ts';
-import { temporaryPath } from '../../../bytes/temporary-name.ts';
+import { listNames, nearestExisting } from '../../../bytes/disk/directory.ts';
+import { temporaryPath } from '../../../bytes/disk/temporary-name.ts';
 import { CorruptError, RefusedError, ToolError, UsageError } from '../../../errors.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import type { Context } from '../../context.ts';
 import { assertOutside } from '../../output-path.ts';
-import type { RecoveryOptions } from '../../../recovery/plan.ts';
-import type { RecoverReport } from '../../recover.ts';
 import { describeLosses, recoverCommand } from '../../recover-summary.ts';
+import type { RecoverReport } from '../../recover.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
 /** Returns whether `path` is a directory. Returns false on error; opening the path reports that error later. */

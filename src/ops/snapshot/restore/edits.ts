@@ -1,6 +1,7 @@
 /** The edits that prepare a database for a new cluster: members, WAL start, target schema and revision bump. */
 import { formatId } from '../../../format/ids.ts';
 import { encodeConfState, encodeMember } from '../../../format/proto/member-json.ts';
+import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
 import { encodeMark, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
 import type { Edits } from '../../../store/rewrite.ts';
@@ -17,7 +18,6 @@ import {
 import { ORIGIN_KEY } from '../../../store/schema/origin.ts';
 import { encodeIndex } from '../../../store/schema/rows.ts';
 import type { Bump } from './bump.ts';
-import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
 import type { SnapshotFacts } from './source.ts';
 
 /** The term in which a restored cluster's members joined. */

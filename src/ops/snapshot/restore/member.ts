@@ -5,18 +5,18 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Disk } from '../../../bytes/disk.ts';
-import { openFile, prefixOf } from '../../../bytes/source.ts';
-import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../format/proto/raftpb.ts';
+import type { Disk } from '../../../bytes/disk/disk.ts';
+import { openFile, prefixOf } from '../../../bytes/disk/source.ts';
 import { encodeMember, type Member } from '../../../format/proto/member-json.ts';
+import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../format/proto/raftpb.ts';
 import { formatSnapName, readSnapFile } from '../../../format/snap/file.ts';
-import { listSegments, LogReader } from '../../../format/wal/reader.ts';
 import { formatSegmentName } from '../../../format/wal/name.ts';
+import { listSegments, LogReader } from '../../../format/wal/reader.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
+import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
+import { snapBytes, snapPath, v2StoreBytes, zerosOf } from '../../../member/snap-file.ts';
 import { readBackMismatch } from '../../../store/new-file.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
-import { snapBytes, snapPath, v2StoreBytes, zerosOf } from '../../../member/snap-file.ts';
-import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
 import { RESTORE_TERM } from './edits.ts';
 
 const SNAP_MODE = 0o666;

@@ -1,10 +1,10 @@
 /** The steps that an operator takes after a restore, ending with the start command of each member. */
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { argument, pathArgument } from '../../../bytes/shell.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
-import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
+import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import type { RestoredMember } from './report.ts';
 
 /** One step, with the commands that carry it out. */

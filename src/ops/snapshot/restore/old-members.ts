@@ -2,14 +2,14 @@
  * The members of the cluster that a restore replaces. A member that the restore leaves out goes on serving the old
  * data, so the members of a backup count only while no data directory contradicts them.
  */
-import { Pacer } from '../../../bytes/pacer.ts';
-import { isDataError } from '../../../state/base.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
+import { openRemnant } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
+import { isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
-import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
-import { openRemnant } from '../../../input/damaged-input.ts';
 
 export interface OldMembers {
   path: string;

@@ -1,6 +1,6 @@
 /** Parses `--owner`: numeric ids, or names from the host's passwd and group files. */
 import { readFileSync } from 'node:fs';
-import type { Owner } from '../../../bytes/disk.ts';
+import type { Owner } from '../../../bytes/disk/disk.ts';
 import { UsageError } from '../../../errors.ts';
 
 const PASSWD = '/etc/passwd';

@@ -1,7 +1,7 @@
 /** The input of a restore: its SHA-256 and its small buckets. */
 import { fstatSync, statSync } from 'node:fs';
-import { type PendingDigest, startSha256 } from '../../../bytes/sha256.ts';
-import { FileSource, type Source } from '../../../bytes/source.ts';
+import { FileSource, type Source } from '../../../bytes/disk/source.ts';
+import { type PendingDigest, startSha256 } from '../../../bytes/hash/sha256.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../../../errors.ts';
 import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
 import { BoltFile, type Bucket } from '../../../format/bolt/file.ts';

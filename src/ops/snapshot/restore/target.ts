@@ -1,10 +1,10 @@
 /** The target directories of a restore, and the checks that they are empty, writable and have enough space. */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { entryAt, nearestExisting } from '../../../bytes/directory.ts';
-import { ioError } from '../../../bytes/io-error.ts';
-import { freeSpace, isWithin } from '../../../bytes/staging.ts';
-import { isTemporaryName } from '../../../bytes/temporary-name.ts';
+import { entryAt, nearestExisting } from '../../../bytes/disk/directory.ts';
+import { ioError } from '../../../bytes/disk/io-error.ts';
+import { freeSpace, isWithin } from '../../../bytes/disk/staging.ts';
+import { isTemporaryName } from '../../../bytes/disk/temporary-name.ts';
 import { RefusedError, ToolError, UsageError } from '../../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';

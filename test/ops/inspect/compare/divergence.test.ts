@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { crc32c } from '../../../../src/bytes/crc32c.ts';
-import { Pacer } from '../../../../src/bytes/pacer.ts';
-import { MemorySource, type Source } from '../../../../src/bytes/source.ts';
+import { MemorySource, type Source } from '../../../../src/bytes/disk/source.ts';
+import { crc32c } from '../../../../src/bytes/hash/crc32c.ts';
+import { Pacer } from '../../../../src/bytes/work/pacer.ts';
 import { BoltFile } from '../../../../src/format/bolt/file.ts';
 import { findDivergence, type Divergence } from '../../../../src/ops/inspect/compare/divergence.ts';
 import type { RecordChange, RecordRange } from '../../../../src/ops/inspect/compare/records.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { quote } from '../../../../src/bytes/go-text.ts';
+import { quote } from '../../../../src/bytes/text/go-text.ts';
 import { role, user } from '../../../../src/format/proto/authpb.ts';
 import { decodeRow } from '../../../../src/ops/inspect/db/decoded-row.ts';
 import { encodeRevision } from '../../../../src/store/mvcc/record.ts';

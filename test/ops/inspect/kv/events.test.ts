@@ -7,12 +7,12 @@ import { event as eventMessage, type KeyValue } from '../../../../src/format/pro
 import { plainContext } from '../../../../src/ops/context.ts';
 import { type EventOptions, type KeyEvent, listEvents } from '../../../../src/ops/inspect/kv/events.ts';
 import { readEvents } from '../../../../src/server/watch/events.ts';
-import { unpacked } from '../../../support/fixtures.ts';
-import { scratch } from '../../../support/scratch.ts';
 import { text } from '../../../store/database-builder.ts';
 import { TwinStore } from '../../../store/twin-store.ts';
-import { fileOf, textOf } from './histories.ts';
 import * as fc from '../../../support/fast-check.ts';
+import { unpacked } from '../../../support/fixtures.ts';
+import { scratch } from '../../../support/scratch.ts';
+import { fileOf, textOf } from './histories.ts';
 
 const folder = scratch({ after });
 const EVERYTHING = { range: {}, from: undefined, to: undefined, walDir: undefined };

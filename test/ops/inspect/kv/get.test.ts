@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
+import type { Finding } from '../../../../src/errors.ts';
 import type { MessageInit } from '../../../../src/format/proto/field.ts';
 import { keyValue } from '../../../../src/format/proto/mvccpb.ts';
 import {
@@ -8,15 +9,14 @@ import {
   SORT_ORDER,
   SORT_TARGET,
 } from '../../../../src/format/proto/rpcpb.ts';
-import type { Finding } from '../../../../src/errors.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { getKeys } from '../../../../src/ops/inspect/kv/get.ts';
 import { answerRange } from '../../../../src/store/apply/range.ts';
-import { scratch } from '../../../support/scratch.ts';
 import { text } from '../../../store/database-builder.ts';
 import { TwinStore } from '../../../store/twin-store.ts';
-import { fileOf, textOf } from './histories.ts';
 import * as fc from '../../../support/fast-check.ts';
+import { scratch } from '../../../support/scratch.ts';
+import { fileOf, textOf } from './histories.ts';
 
 const folder = scratch({ after });
 const ALL = { key: text('\0'), rangeEnd: text('\0') };

@@ -1,10 +1,10 @@
 /** Helpers that write a store to a database file, so that tests can compare the file with the store. */
+import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ShownKey } from '../../../../src/ops/inspect/kv/shown-key.ts';
 import { buildDatabase, compactedAt, leaseRow, type Pair } from '../../../store/database-builder.ts';
 import type { TwinStore } from '../../../store/twin-store.ts';
-import { randomUUID } from 'node:crypto';
 
 /** Writes the store to a file in `folder` and returns its path. */
 export function fileOf(twins: TwinStore, folder: string): string {

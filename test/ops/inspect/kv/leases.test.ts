@@ -5,8 +5,8 @@ import { after, test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { type ListedLease, listLeases } from '../../../../src/ops/inspect/kv/leases.ts';
-import { scratch } from '../../../support/scratch.ts';
 import { buildDatabase, leaseRow, put, text } from '../../../store/database-builder.ts';
+import { scratch } from '../../../support/scratch.ts';
 
 const folder = scratch({ after });
 

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { Pacer } from '../../../../src/bytes/pacer.ts';
+import { Pacer } from '../../../../src/bytes/work/pacer.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { PreviousRecords } from '../../../../src/ops/inspect/kv/previous.ts';
 import { readState } from '../../../../src/state/state.ts';
 import { KeyTable } from '../../../../src/store/mvcc/key-table.ts';
 import { eachRecord } from '../../../../src/store/mvcc/records.ts';
-import { scratch } from '../../../support/scratch.ts';
 import { TwinStore } from '../../../store/twin-store.ts';
+import { scratch } from '../../../support/scratch.ts';
 import { fileOf, textOf } from './histories.ts';
 
 /** A key table in which all keys collide. */

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { plainContext } from '../../../../src/ops/context.ts';
 import { listTree, type TreeNode } from '../../../../src/ops/inspect/kv/tree.ts';
-import { scratch } from '../../../support/scratch.ts';
 import { text } from '../../../store/database-builder.ts';
 import { TwinStore } from '../../../store/twin-store.ts';
-import { fileOf } from './histories.ts';
 import * as fc from '../../../support/fast-check.ts';
+import { scratch } from '../../../support/scratch.ts';
+import { fileOf } from './histories.ts';
 
 const folder = scratch({ after });
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { MessageInit } from '../../../../src/format/proto/field.ts';
 import { confChange, ENTRY_TYPE } from '../../../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../../../src/format/proto/rpcpb.ts';
-import type { MessageInit } from '../../../../src/format/proto/field.ts';
 import { v2Request } from '../../../../src/format/proto/v2pb.ts';
 import { contentOf, type EntryContent, isOneOf } from '../../../../src/ops/inspect/wal/entry.ts';
 

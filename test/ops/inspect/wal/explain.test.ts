@@ -6,8 +6,8 @@ import { plainContext } from '../../../../src/ops/context.ts';
 import { dumpRecords } from '../../../../src/ops/inspect/wal/dump.ts';
 import { explainOffset } from '../../../../src/ops/inspect/wal/explain.ts';
 import { memberOf, SEGMENT_0 } from '../../../check/directories.ts';
-import { scratch } from '../../../support/scratch.ts';
 import * as fc from '../../../support/fast-check.ts';
+import { scratch } from '../../../support/scratch.ts';
 
 const USED = 12_288;
 const path = join(memberOf('3.6'), 'wal', SEGMENT_0);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../../../src/bytes/disk.ts';
+import { realDisk } from '../../../../src/bytes/disk/disk.ts';
 import { formatSegmentName } from '../../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../../src/format/wal/writer.ts';
 import { plainContext } from '../../../../src/ops/context.ts';

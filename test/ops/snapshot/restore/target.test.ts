@@ -11,13 +11,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { realDisk } from '../../../../src/bytes/disk.ts';
-import { commit, discard, type StagedDirectory, stageWithin } from '../../../../src/bytes/staging.ts';
+import { realDisk } from '../../../../src/bytes/disk/disk.ts';
+import { commit, discard, type StagedDirectory, stageWithin } from '../../../../src/bytes/disk/staging.ts';
 import { verify } from '../../../../src/check/verify.ts';
 import { RefusedError, UsageError } from '../../../../src/errors.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
-import type { PageLayout } from '../../../../src/ops/snapshot/restore/database.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
+import type { PageLayout } from '../../../../src/ops/snapshot/restore/database.ts';
 import { assertFree, assertSpace, spaceNeeds } from '../../../../src/ops/snapshot/restore/target.ts';
 import { faultyDisk, hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture } from '../../../support/fixtures.ts';

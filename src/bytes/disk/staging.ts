@@ -1,0 +1,396 @@
+/**
+ * Staging: a new file or directory is written under a temporary name, synced, and then renamed. The target is untouched
+ * until the commit, and a discard leaves nothing behind.
+ *
+ * `stageFile` and `stageDirectory` begin one target, which has its own `commit` and `discard` methods. The functions
+ * `commit` and `discard` handle several targets, with rollback.
+ */
+import { existsSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { ToolError } from '../../errors.ts';
+import { entryAt } from './directory.ts';
+import type { Disk, Owner } from './disk.ts';
+import { ioError } from './io-error.ts';
+import { type Lock, lockExclusive, type LockOptions } from './lock.ts';
+import { ownedDisk } from './ownership.ts';
+import { temporaryPath } from './temporary-name.ts';
+
+const FILE_MODE = 0o600;
+const DIRECTORY_MODE = 0o700;
+
+export interface WarningLog {
+  warn(fields: object, message: string): void;
+}
+
+/** A staged file or directory, as the steps of {@link commit} use it. */
+export interface Staged {
+  /** Does the work that must be durable before any target is renamed, such as linking the old file for a rollback. */
+  prepare(): void;
+  /** Renames the target to its final path and syncs the parent directory. */
+  commit(): void;
+  /** Undoes `prepare` and `commit`, even if they completed only in part. */
+  rollback(): void;
+  /** Removes the old files that the target replaced. Returns the paths that could not be removed. */
+  finish?(log: WarningLog | undefined): string[];
+  /** Removes the temporary files unless the target was committed. Never throws, so it is safe in `finally`. */
+  discard(): void;
+}
+
+export interface StageOptions {
+  /** File mode, applied regardless of the umask. By default the mode is 0600, restricted by the umask. */
+  mode?: number;
+  owner?: Owner | undefined;
+  /** Temporary path to use until the commit. It must be on the same file system as the final path. */
+  temporary?: string;
+  /** Path of the hard link that keeps the replaced file for a rollback. */
+  rollbackPath?: string;
+  /**
+   * Wraps `unlink`, which removes the superseded database at `path`. The function must call `unlink` and then
+   * invalidate the old file. It returns false if the invalidation failed.
+   */
+  invalidateAfter?: ((path: string, unlink: () => void) => boolean) | undefined;
+  /** Files that depend on this one, such as the tables that LevelDB's `CURRENT` refers to. */
+  dependents?: {
+    /** Removes the old files after the commit. Returns those that could not be removed. */
+    finish(): string[];
+    /** Removes the new files, unless they are in use. */
+    discard(): void;
+  };
+}
+
+/** Creates a temporary file that becomes `path` on commit. */
+export function stageFile(disk: Disk, path: string, options: StageOptions = {}): StagedFile {
+  return new StagedFile(disk, path, options);
+}
+
+interface DirectoryOptions {
+  owner?: Owner | undefined;
+  /**
+   * Keeps the existing directory instead of replacing it, because it may be a mount point. The new entries are staged
+   * in a subdirectory and moved up on commit.
+   */
+  isKept?: boolean;
+  /** Temporary path to use until the commit. It must be on the same file system as the final path. */
+  temporary?: string;
+}
+
+/** Creates a temporary directory that becomes `path` on commit. `path` must be absent or empty. */
+export function stageDirectory(disk: Disk, path: string, options: DirectoryOptions = {}): StagedDirectory {
+  return new StagedDirectory(disk, path, options);
+}
+
+/**
+ * Stages the directory `path` and returns its temporary path. If a directory in `staged` already contains `path`, it is
+ * reused. Otherwise the topmost missing directory on the way to `path` is staged and appended to `staged`. If `path`
+ * already exists, it is kept instead of replaced.
+ */
+export function stageWithin(
+  disk: Disk,
+  staged: StagedDirectory[],
+  path: string,
+  owner: Owner | undefined,
+): string {
+  const final = resolve(path);
+  let root = staged.find((directory) => final === directory.path || isWithin(final, directory.path));
+  if (!root) {
+    let top = final;
+    while (!entryAt(dirname(top))) top = dirname(top);
+    root = stageDirectory(disk, top, { owner, isKept: entryAt(top) !== undefined });
+    staged.push(root);
+  }
+  let at = root.temporary;
+  for (const name of relative(root.path, final).split(sep)) {
+    at = join(at, name);
+    if (!entryAt(at)) ownedDisk(disk, owner).makeDirectory(at, DIRECTORY_MODE);
+  }
+  return at;
+}
+
+/**
+ * Commits the targets in order. Each rename is durable before the next one starts. Replaced files are kept until
+ * `verify` returns. If a step fails, rolls the targets back in reverse order and rethrows the error.
+ */
+export async function commit(
+  staged: readonly Staged[],
+  { verify, log }: { verify?: () => void | Promise<void>; log?: WarningLog } = {},
+): Promise<void> {
+  try {
+    for (const target of staged) target.prepare();
+    for (const target of staged) target.commit();
+    if (verify) await verify();
+  } catch (error) {
+    // The rollback stops at its first error and leaves the earlier targets committed. A crash during the commit could
+    // have left the same state.
+    ignoreErrors(() => {
+      for (const target of staged.toReversed()) target.rollback();
+    });
+    throw error;
+  }
+  const left = staged.flatMap((target) => target.finish?.(log) ?? []);
+  if (left.length > 0) log?.warn({ files: left }, 'old files could not be removed; nothing needs them');
+}
+
+/** Commits new files in order, without replacing any. If a step fails, removes them in reverse order and rethrows. */
+export function commitAllNew(staged: readonly StagedFile[]): void {
+  try {
+    for (const file of staged) file.commitNew();
+  } catch (error) {
+    ignoreErrors(() => {
+      for (const file of staged.toReversed()) file.rollback();
+    });
+    throw error;
+  }
+}
+
+/** Removes the targets that were not committed, and releases their locks. */
+export function discard(staged: readonly Staged[]): void {
+  for (const target of staged) target.discard();
+}
+
+export type { StagedDirectory, StagedFile };
+
+class StagedFile implements Staged {
+  readonly path: string;
+  readonly temporary: string;
+  readonly fd: number;
+  readonly #disk: Disk;
+  readonly #options: StageOptions;
+  #lock: Lock | undefined;
+  /** Hard link to the replaced file. Undefined if there is none. */
+  #rollbackPath: string | undefined;
+  #isOpen = true;
+  #isCommitStarted = false;
+  #isSettled = false;
+
+  constructor(disk: Disk, path: string, options: StageOptions) {
+    this.#disk = disk;
+    this.#options = options;
+    this.path = path;
+    this.temporary = options.temporary ?? temporaryPath(path);
+    this.fd = disk.create(this.temporary, options.mode ?? FILE_MODE);
+    try {
+      if (options.owner) disk.setOwner(this.temporary, options.owner);
+      if (options.mode !== undefined) disk.setMode(this.temporary, options.mode);
+    } catch (error) {
+      this.discard();
+      throw error;
+    }
+  }
+
+  /** The temporary file, for writing and reading back. */
+  get file(): { disk: Disk; fd: number; path: string } {
+    return { disk: this.#disk, fd: this.fd, path: this.temporary };
+  }
+
+  write(bytes: Uint8Array, position: number): void {
+    this.#disk.write(this.fd, bytes, position);
+  }
+
+  /** Syncs and closes the file. Idempotent. */
+  seal(): void {
+    if (!this.#isOpen) return;
+    this.#disk.sync(this.fd);
+    this.#isOpen = false;
+    this.#disk.close(this.fd);
+  }
+
+  /** Locks the file until `discard`. The lock survives the rename, so no server can open an unverified file. */
+  async lock(options: LockOptions): Promise<void> {
+    this.#lock = await lockExclusive(this.temporary, options);
+  }
+
+  prepare(): void {
+    if (inodeOf(this.path) === undefined) return;
+    const kept = this.#options.rollbackPath ?? temporaryPath(this.path);
+    this.#disk.link(this.path, kept);
+    // If the link fails, a file at that path is not the old one, and a rollback must not rename it to `path`.
+    this.#rollbackPath = kept;
+    this.#disk.syncDirectory(dirname(kept));
+  }
+
+  /** Seals the file and atomically replaces whatever is at `path`. */
+  commit(): void {
+    this.#isCommitStarted = true;
+    this.seal();
+    this.#disk.rename(this.temporary, this.path);
+    this.#isSettled = true;
+    this.#disk.syncDirectory(dirname(this.path));
+  }
+
+  /** Commits without replacing a file. Throws `io.exists` if `path` exists. */
+  commitNew(): void {
+    this.seal();
+    try {
+      this.#disk.link(this.temporary, this.path);
+    } catch (error) {
+      if (!(error instanceof ToolError) || error.code === 'io.exists') throw error;
+      // The link may have failed because the file system has no hard links. Fall back to a rename if `path` is free.
+      if (inodeOf(this.path) !== undefined) throw error;
+      this.commit();
+      return;
+    }
+    this.#isCommitStarted = true;
+    this.#disk.syncDirectory(dirname(this.path));
+    this.discard();
+  }
+
+  rollback(): void {
+    const kept = this.#rollbackPath;
+    if (kept === undefined && !this.#isCommitStarted) return;
+    const now = inodeOf(this.path);
+    if (kept === undefined) {
+      if (now !== undefined) this.#disk.remove(this.path);
+    } else if (inodeOf(kept) !== undefined) {
+      if (inodeOf(kept) === now) this.#disk.remove(kept);
+      else this.#unlink(this.path, () => this.#disk.rename(kept, this.path));
+    }
+    this.#disk.syncDirectory(dirname(this.path));
+  }
+
+  finish(log: WarningLog | undefined): string[] {
+    const kept = this.#rollbackPath;
+    const left: string[] = [];
+    try {
+      if (kept !== undefined && !this.#unlink(kept, () => this.#disk.remove(kept)))
+        log?.warn(
+          { path: this.path },
+          'cannot invalidate the old database; restart any etcd that waited for its lock',
+        );
+    } catch {
+      left.push(kept!);
+    }
+    return [...left, ...(this.#options.dependents?.finish() ?? [])];
+  }
+
+  #unlink(path: string, unlink: () => void): boolean {
+    if (this.#options.invalidateAfter) return this.#options.invalidateAfter(path, unlink);
+    unlink();
+    return true;
+  }
+
+  discard(): void {
+    if (!this.#isSettled) {
+      this.#isSettled = true;
+      if (this.#isOpen) ignoreErrors(() => this.#disk.close(this.fd));
+      this.#isOpen = false;
+      ignoreErrors(() => this.#disk.remove(this.temporary));
+    }
+    ignoreErrors(() => this.#options.dependents?.discard());
+    this.#lock?.release();
+    this.#lock = undefined;
+  }
+}
+
+class StagedDirectory implements Staged {
+  readonly path: string;
+  readonly temporary: string;
+  readonly #disk: Disk;
+  readonly #isKept: boolean;
+  /** Completed renames, in order. */
+  readonly #renames: Array<{ from: string; to: string }> = [];
+  #isPrepared = false;
+
+  constructor(disk: Disk, path: string, { owner, isKept = false, temporary }: DirectoryOptions) {
+    this.#disk = disk;
+    this.#isKept = isKept;
+    this.path = resolve(path);
+    this.temporary = temporary ?? temporaryPath(isKept ? join(this.path, basename(this.path)) : this.path);
+    try {
+      ownedDisk(disk, owner).makeDirectory(this.temporary, DIRECTORY_MODE);
+    } catch (error) {
+      this.discard();
+      throw error;
+    }
+  }
+
+  /** Writes and syncs a new file. Throws `io.exists` if the name is taken. */
+  add(name: string, content: Uint8Array): void {
+    const fd = this.#disk.create(join(this.temporary, name), FILE_MODE);
+    try {
+      this.#disk.write(fd, content, 0);
+      this.#disk.sync(fd);
+    } finally {
+      this.#disk.close(fd);
+    }
+  }
+
+  prepare(): void {
+    if (!this.#isPrepared) syncTree(this.#disk, this.temporary);
+    this.#isPrepared = true;
+  }
+
+  commit(): void {
+    this.prepare();
+    if (this.#isKept) {
+      for (const name of readdirSync(this.temporary))
+        this.#rename(join(this.temporary, name), join(this.path, name));
+      return;
+    }
+    if (entryAt(this.path)) this.#disk.removeDirectory(this.path);
+    this.#rename(this.temporary, this.path);
+  }
+
+  #rename(from: string, to: string): void {
+    this.#disk.rename(from, to);
+    this.#renames.push({ from, to });
+    this.#disk.syncDirectory(dirname(to));
+  }
+
+  rollback(): void {
+    for (const { from, to } of this.#renames.splice(0).toReversed()) {
+      ignoreErrors(() => {
+        this.#disk.rename(to, from);
+        this.#disk.syncDirectory(dirname(to));
+      });
+    }
+  }
+
+  discard(): void {
+    ignoreErrors(() => removeTree(this.#disk, this.temporary));
+  }
+}
+
+/** Returns the bytes available to unprivileged users on the file system of `directory`. */
+export function freeSpace(directory: string): number {
+  try {
+    const { bavail, bsize } = statfsSync(directory);
+    return bavail * bsize;
+  } catch (error) {
+    throw ioError(error, { operation: 'open', path: directory });
+  }
+}
+
+/** Returns whether `path` is below `directory`. Both must be absolute. */
+export function isWithin(path: string, directory: string): boolean {
+  return path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
+}
+
+/** Removes a file or a tree, if it exists. Does not follow symbolic links. */
+export function removeTree(disk: Disk, path: string): void {
+  if (!existsSync(path) && !lstatSync(path, { throwIfNoEntry: false })) return;
+  if (!lstatSync(path).isDirectory()) {
+    disk.remove(path);
+    return;
+  }
+  for (const name of readdirSync(path)) removeTree(disk, join(path, name));
+  disk.removeDirectory(path);
+}
+
+/** Syncs every directory of a tree, deepest first. */
+export function syncTree(disk: Disk, path: string): void {
+  for (const entry of readdirSync(path, { withFileTypes: true })) {
+    if (entry.isDirectory()) syncTree(disk, join(path, entry.name));
+  }
+  disk.syncDirectory(path);
+}
+
+function inodeOf(path: string): number | undefined {
+  return lstatSync(path, { throwIfNoEntry: false })?.ino;
+}
+
+/** Runs a cleanup step whose failure must not hide the original error. */
+function ignoreErrors(run: () => void): void {
+  try {
+    run();
+  } catch {}
+}

@@ -1,0 +1,14 @@
+/** Detects text files given in place of data, such as the error page of a failed download, a log or a script. */
+import { readAt, type Source } from '../disk/source.ts';
+
+const LENGTH_MIN = 16;
+const LENGTH_MAX = 48;
+/** Printable ASCII and whitespace. */
+const TEXT = /^[\t\n\r\u0020-\u007e]*$/;
+
+/** Returns the start of the file as one quoted line, or undefined if it is not text. */
+export function textStart(source: Source): string | undefined {
+  if (source.size < LENGTH_MIN) return undefined;
+  const start = Buffer.from(readAt(source, 0, Math.min(LENGTH_MAX, source.size))).toString('latin1');
+  return TEXT.test(start) ? JSON.stringify(start.replaceAll(/\s+/g, ' ').trim()) : undefined;
+}

@@ -1,0 +1,41 @@
+/**
+ * Cooperative scheduling for long synchronous jobs. A pacer yields to the event loop about every 20 ms, so that Ctrl-C,
+ * progress and timeouts work. It also stops the job when its signal is aborted.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ToolError } from '../../errors.ts';
+
+const TURN_MS = 20;
+
+/** Receives the progress of a job. `total` is 0 if unknown. */
+export type ProgressSink = (done: number, total: number) => void;
+
+export class Pacer {
+  readonly #signal: AbortSignal | undefined;
+  readonly #progress: ProgressSink | undefined;
+  #turnEndsAt = performance.now() + TURN_MS;
+
+  constructor(options: { signal?: AbortSignal | undefined; progress?: ProgressSink | undefined } = {}) {
+    this.#signal = options.signal;
+    this.#progress = options.progress;
+  }
+
+  /** Returns whether the time slice is used up. Hot loops call it before `yieldIfDue` to avoid a needless `await`. */
+  isDue(): boolean {
+    return performance.now() >= this.#turnEndsAt;
+  }
+
+  /** Reports progress and yields to the event loop if the time slice is used up. Throws `interrupted`. */
+  async yieldIfDue(done = 0, total = 0): Promise<void> {
+    if (!this.isDue()) return;
+    this.#progress?.(done, total);
+    await nextTurn();
+    this.check();
+    this.#turnEndsAt = performance.now() + TURN_MS;
+  }
+
+  /** Throws `interrupted` if the signal is aborted. */
+  check(): void {
+    if (this.#signal?.aborted) throw new ToolError('interrupted', 'interrupted; nothing was changed');
+  }
+}

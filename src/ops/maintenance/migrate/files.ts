@@ -1,0 +1,136 @@
+/** Stages and verifies the new files of a migration. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Disk } from '../../../bytes/disk/disk.ts';
+import { fileAttributesOf } from '../../../bytes/disk/ownership.ts';
+import { openFile, readAt, type Source } from '../../../bytes/disk/source.ts';
+import { type StagedFile, stageFile } from '../../../bytes/disk/staging.ts';
+import { compareBytes } from '../../../bytes/memory/order.ts';
+import type { Pacer } from '../../../bytes/work/pacer.ts';
+import { encodeSnapFile, formatSnapName } from '../../../format/snap/file.ts';
+import { encodeV2Store } from '../../../format/snap/v2store.ts';
+import { SegmentWriter } from '../../../format/wal/writer.ts';
+import { type MemberLog, readSegments } from '../../../member/reader.ts';
+import type { Fix } from '../../../member/upgrade-fix.ts';
+import { assertUnchanged, openDatabase } from '../../../store/database.ts';
+import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../../store/new-file.ts';
+import { BOLT_DRY_RUN, boltSource, type Edits, rewrite } from '../../../store/rewrite.ts';
+import { compareMinor, isBeforeStorageVersion, type MinorVersion } from '../../../store/schema/migrate.ts';
+import { replacementOptions } from '../rewrite/replacement.ts';
+
+const SNAP_MODE = 0o644;
+
+/** Stages a copy of the database with the edits applied. All other pages keep their positions. */
+export async function stageDatabase(
+  disk: Disk,
+  path: string,
+  edits: Edits,
+  pacer: Pacer,
+): Promise<StagedFile> {
+  const database = openDatabase(path);
+  let staged: StagedFile | undefined;
+  try {
+    staged = stageFile(disk, path, replacementOptions(disk, path));
+    // A dry run checks the old file and computes the hash that the edited copy must have.
+    const expected = await rewrite(boltSource(database.bolt), edits, BOLT_DRY_RUN, pacer);
+    const { file } = staged;
+    await fillWithCopy(file, database.source, database.bolt.sizeBytes, pacer);
+    await editFile(file, edits, { pacer });
+    await verifyWritten(file, expected, pacer);
+    staged.seal();
+    assertUnchanged(database);
+    return staged;
+  } catch (error) {
+    staged?.discard();
+    throw error;
+  } finally {
+    database.close();
+  }
+}
+
+/** Stages a raft snapshot of the membership, with the owner of the database. */
+export function stageSnap(
+  disk: Disk,
+  { database, snapDir }: { database: string; snapDir: string },
+  fix: Fix,
+  target: MinorVersion,
+): StagedFile {
+  const { store, point, voters, learners } = fix;
+  const style = isBeforeStorageVersion(target) ? 'live' : 'rebuilt';
+  const bytes = encodeSnapFile(
+    { data: encodeV2Store(store, { style }), metadata: { ...point, confState: { voters, learners } } },
+    { zeros: zerosOf(target) },
+  );
+  const path = join(snapDir, formatSnapName(point));
+  const { mode } = existsSync(path) ? fileAttributesOf(path) : { mode: SNAP_MODE };
+  const staged = stageFile(
+    disk,
+    path,
+    replacementOptions(disk, path, { mode, owner: fileAttributesOf(database).owner }),
+  );
+  try {
+    staged.write(bytes, 0);
+    staged.seal();
+    const copy = openFile(staged.temporary);
+    try {
+      if (compareBytes(readAt(copy, 0, copy.size), bytes) !== 0)
+        throw readBackMismatch(copy.name, 'migrate.failed');
+    } finally {
+      copy.close();
+    }
+    return staged;
+  } catch (error) {
+    staged.discard();
+    throw error;
+  }
+}
+
+/** Stages a copy of the last segment, with the records of a fix after its last intact record. Reads the WAL back. */
+export async function stageSegment(
+  disk: Disk,
+  log: MemberLog,
+  fix: Fix,
+  target: MinorVersion,
+  pacer: Pacer,
+): Promise<StagedFile> {
+  const { segments, end } = log;
+  const zeros = zerosOf(target);
+  const last = segments.at(-1)!;
+  const source = openFile(last.path);
+  let staged: StagedFile | undefined;
+  try {
+    staged = stageFile(disk, last.path, replacementOptions(disk, last.path));
+    await fillWithCopy(staged.file, source, end.offset, pacer);
+    if (end.verdict === 'preallocated') disk.truncate(staged.fd, source.size);
+    staged.seal();
+    const { temporary } = staged;
+    const verdict = end.verdict === 'torn' ? 'end' : end.verdict;
+    const writer = SegmentWriter.append(disk, temporary, { ...end, verdict, zeros });
+    try {
+      if (fix.commit !== undefined) writer.state({ ...log.state, commit: fix.commit });
+      if (fix.needsRecord)
+        writer.snapshot({ ...fix.point, confState: { voters: fix.voters, learners: fix.learners } });
+    } catch (error) {
+      writer.abandon();
+      throw error;
+    }
+    writer.close();
+    const copy = { ...last, path: temporary, open: (): Source => openFile(temporary) };
+    const read = await readSegments([...segments.slice(0, -1), copy], undefined, pacer);
+    const record = read.records.findLast(({ index }) => index <= read.state.commit);
+    const hasRecord = record?.index === fix.point.index && record.term === fix.point.term;
+    if (!hasRecord || read.lastIndex !== log.lastIndex || read.end.verdict === 'torn')
+      throw readBackMismatch(temporary, 'migrate.failed');
+    return staged;
+  } catch (error) {
+    staged?.discard();
+    throw error;
+  } finally {
+    source.close();
+  }
+}
+
+/** Returns how the target version encodes zero fields. The protobuf library of 3.7 omits them. */
+function zerosOf(target: MinorVersion): 'write' | 'omit' {
+  return compareMinor(target, { major: 3, minor: 7 }) < 0 ? 'write' : 'omit';
+}

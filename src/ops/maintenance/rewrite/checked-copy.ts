@@ -1,0 +1,42 @@
+/** A rewrite source that checks a bbolt file while it is copied, so that damage is not carried into the target. */
+import type { Pacer } from '../../../bytes/work/pacer.ts';
+import { HistoryCheck } from '../../../check/history.ts';
+import { checkDigest } from '../../../format/backup/trailer.ts';
+import { assertUnchanged, type Database, startDigest } from '../../../store/database.ts';
+import {
+  type CopiedRows,
+  copyBolt,
+  type Edits,
+  type PageObserver,
+  type RowSource,
+  type RowWriter,
+} from '../../../store/rewrite.ts';
+
+/** Returns a rewrite source that throws on damage, on a SHA-256 mismatch, and if the file changes while it is read. */
+export function checkedSource(database: Database, history?: PageObserver): RowSource {
+  return {
+    meta: database.bolt.live,
+    copyTo: (writer, edits, pacer) => copyChecked(database, writer, { edits, history, pacer }),
+  };
+}
+
+async function copyChecked(
+  database: Database,
+  writer: RowWriter,
+  { edits, history, pacer }: { edits: Edits | undefined; history: PageObserver | undefined; pacer: Pacer },
+): Promise<CopiedRows> {
+  const { bolt, source, contentSize, trailer } = database;
+  const digest = startDigest(database);
+  try {
+    const copied = await copyBolt(bolt, writer, {
+      edits,
+      pacer,
+      observers: new Map([['key', history ?? new HistoryCheck(bolt)]]),
+    });
+    if (digest) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await digest.result);
+    assertUnchanged(database);
+    return copied;
+  } finally {
+    digest?.cancel();
+  }
+}
