@@ -12,7 +12,7 @@ import { formatId } from '../format/ids.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
-import { KeyValues } from '../store/mvcc/key-values.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
 import { originOf } from '../store/schema/origin.ts';
 import { compareContent, type Coverage } from './agreement/content.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
@@ -55,7 +55,7 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
 function isDerivedBackup({ schema, rows, wal }: Subject): boolean {
   // A member that etcdutl restored from the backup keeps the record, and may pass through the state that it names.
   if (!schema.storedOrigin || wal.isRestored) return false;
-  const revision = findNewestRevision(rows, Math.max(1, new KeyValues(new Overlay(rows)).compactRevision));
+  const revision = findNewestRevision(rows, Math.max(1, new MvccStore(new Overlay(rows)).compactRevision));
   return originOf(schema, revision) !== undefined;
 }
 

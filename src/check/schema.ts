@@ -232,7 +232,7 @@ function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void
 function checkMessages(walk: DatabaseWalk, report: Report): void {
   const isWhole = {
     authUsers: (value: Uint8Array): boolean =>
-      isCanonical(user, value) && isPasswordAsSaid(user.decode(value)),
+      isCanonical(user, value) && matchesNoPassword(user.decode(value)),
     authRoles: (value: Uint8Array): boolean =>
       isCanonical(role, value) && role.decode(value).keyPermission.every(({ key }) => key.length > 0),
   };
@@ -252,7 +252,7 @@ function checkMessages(walk: DatabaseWalk, report: Report): void {
 }
 
 /** Returns whether the password is empty exactly when the option `noPassword` is set. */
-function isPasswordAsSaid({ password, options }: User): boolean {
+function matchesNoPassword({ password, options }: User): boolean {
   return (password.length === 0) === (options?.noPassword ?? false);
 }
 

@@ -11,13 +11,13 @@ import type { StartReport } from './report.ts';
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
 /** Returns the outcome for each version. Reports a finding if the version that wrote the data cannot start. */
-export function judgeStart(survey: WalScan, state: SchemaState, found: Found): StartReport[] {
-  if (!survey.isWhole) {
+export function judgeStart(scan: WalScan, state: SchemaState, found: Found): StartReport[] {
+  if (!scan.isWhole) {
     const obstacle = 'the WAL is damaged before its end';
     found('log.start', 'fatal', `no server can start: ${obstacle}`);
     return VERSIONS.map((version) => ({ version, obstacle }));
   }
-  const member = memberOf(survey, state);
+  const member = stateOfScan(scan, state);
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
@@ -53,7 +53,7 @@ export function writerOf({ schema, log }: Pick<MemberState, 'schema' | 'log'>): 
     .at(-1);
 }
 
-function memberOf(
+function stateOfScan(
   { wal: { segments, reader, cluster }, snaps, snapNames }: WalScan,
   schema: SchemaState,
 ): MemberState {

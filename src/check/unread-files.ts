@@ -2,11 +2,11 @@
 import { dirname, join } from 'node:path';
 import { listNames } from '../bytes/disk/directory.ts';
 import { entrySize, isRealDirectory } from '../bytes/disk/files.ts';
-import type { Input } from '../member/paths.ts';
+import type { InputPaths } from '../member/paths.ts';
 import type { ByteLine } from './report.ts';
 
 /** Returns the sizes of the WAL and the raft snapshots. Used when the layer `log` is skipped. */
-export function accountUnread({ memberDir, walDir, database }: Input): ByteLine[] {
+export function accountUnread({ memberDir, walDir, database }: InputPaths): ByteLine[] {
   const sum = (directory: string): number =>
     listNames(directory)
       .map((name) => join(directory, name))
@@ -19,7 +19,7 @@ export function accountUnread({ memberDir, walDir, database }: Input): ByteLine[
 }
 
 /** Returns the size of all files outside `snap` and the WAL directory. */
-export function accountOthers({ kind, memberDir, walDir }: Input): ByteLine[] {
+export function accountOthers({ kind, memberDir, walDir }: InputPaths): ByteLine[] {
   const known = new Set([join(memberDir!, 'snap'), walDir, memberDir]);
   const directories = kind === 'data directory' ? [dirname(memberDir!), memberDir!] : [memberDir!];
   const others = directories

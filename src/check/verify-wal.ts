@@ -5,14 +5,14 @@
 import { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
-import { type LogInput, recogniseLog } from '../member/paths.ts';
+import { type WalPaths, recogniseWal } from '../member/paths.ts';
 import { openDatabase } from '../store/database.ts';
 import { readSmallRows } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
 import { Findings, type VerifyReport } from './report.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { VerifyOptions } from './verify.ts';
-import { checkLog } from './wal.ts';
+import { checkWal } from './wal.ts';
 
 type LogOptions = Omit<VerifyOptions, 'layers' | 'isQuick'>;
 
@@ -20,16 +20,16 @@ type LogOptions = Omit<VerifyOptions, 'layers' | 'isQuick'>;
  * Verifies the WAL at `path`. Findings are reported only after confirming that the WAL did not change during the check.
  * Throws only on an interrupt or a bug.
  */
-export async function verifyLog(path: string, options: LogOptions = {}): Promise<VerifyReport> {
+export async function verifyWal(path: string, options: LogOptions = {}): Promise<VerifyReport> {
   const report = await verifyInput(path, options);
   for (const finding of report.findings) options.onFinding?.(finding);
   return report;
 }
 
 async function verifyInput(path: string, options: LogOptions): Promise<VerifyReport> {
-  let input: LogInput;
+  let input: WalPaths;
   try {
-    input = recogniseLog(path, options);
+    input = recogniseWal(path, options);
   } catch (error) {
     return unreadable(path, 'unknown', error, options.damage);
   }
@@ -48,14 +48,14 @@ async function verifyInput(path: string, options: LogOptions): Promise<VerifyRep
   return changed(path, input.kind, input.walDir);
 }
 
-async function checkOnce(path: string, input: LogInput, options: LogOptions): Promise<VerifyReport> {
+async function checkOnce(path: string, input: WalPaths, options: LogOptions): Promise<VerifyReport> {
   const findings = new Findings();
   const sink = findings.layer('log');
   options.damage?.forEach(sink);
   const state = input.database === undefined ? undefined : readState(input.database, sink);
   const pacer = new Pacer({ signal: options.signal, progress: options.progress });
   const report = { path, kind: input.kind, bytes: [], facts: state ? versionFacts(state) : {} };
-  const starts = await checkLog({ ...report, input, state, sink, pacer });
+  const starts = await checkWal({ ...report, input, state, sink, pacer });
   return reportOf(findings, { ...report, starts });
 }
 

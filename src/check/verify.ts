@@ -9,7 +9,7 @@ import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
-import { type Input, recognise, type RecogniseOptions } from '../member/paths.ts';
+import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
 import { type Origin, originOf } from '../store/schema/origin.ts';
@@ -65,7 +65,7 @@ export async function verify(path: string, options: VerifyOptions = {}): Promise
 }
 
 async function verifyInput(path: string, options: VerifyOptions): Promise<VerifyReport> {
-  let input: Input;
+  let input: InputPaths;
   try {
     input = recognise(path, options);
   } catch (error) {
@@ -76,7 +76,7 @@ async function verifyInput(path: string, options: VerifyOptions): Promise<Verify
 
 async function verifyUntilUnchanged(
   path: string,
-  input: Input,
+  input: InputPaths,
   options: VerifyOptions,
 ): Promise<VerifyReport> {
   for (let left = TRIES; ; left--) {
@@ -98,14 +98,14 @@ async function verifyUntilUnchanged(
 
 interface Subject {
   path: string;
-  input: Input;
+  input: InputPaths;
   options: Omit<VerifyOptions, 'onFinding'>;
   findings: Findings;
 }
 
 class Pass {
   readonly #path: string;
-  readonly #input: Input;
+  readonly #input: InputPaths;
   readonly #options: Subject['options'];
   readonly #findings: Findings;
   readonly #layers: ReadonlySet<Layer>;
@@ -140,7 +140,7 @@ class Pass {
       if (digest) await this.#checkDigest(database, digest.result);
       if (hasChanged(database)) return 'changed';
       if (this.#input.memberDir && this.#layers.has('log')) {
-        if ((await this.#checkLog(database, state, pacer)) === 'changed' || hasChanged(database))
+        if ((await this.#checkWal(database, state, pacer)) === 'changed' || hasChanged(database))
           return 'changed';
       }
       return this.#report(database);
@@ -161,20 +161,20 @@ class Pass {
     return this.#layers.has(layer) ? this.#findings.layer(layer) : undefined;
   }
 
-  async #checkLog(
+  async #checkWal(
     { source }: Database,
     state: SchemaState | undefined,
     pacer: Pacer,
   ): Promise<'changed' | undefined> {
     // Loaded on demand, since a backup has no WAL.
-    const { checkLog } = await import('./wal.ts');
+    const { checkWal } = await import('./wal.ts');
     const input = { ...this.#input, walDir: this.#input.walDir! };
     const isComparable = this.#layers.has('content') && this.#isTreeIntact;
     const before = fingerprintOf(input);
     const sink = this.#findings.layer('log');
     const lineCount = this.#bytes.length;
     try {
-      this.#starts = await checkLog({
+      this.#starts = await checkWal({
         input,
         source: isComparable ? source : undefined,
         state,

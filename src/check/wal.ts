@@ -20,9 +20,9 @@ import type { Snapshot } from '../format/proto/raftpb.ts';
 import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { decodeV2Store, type DecodedV2Store } from '../format/snap/v2store.ts';
-import { listSegments, type LogReader } from '../format/wal/reader.ts';
+import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
-import { type LogInput, memberDatabaseOf } from '../member/paths.ts';
+import { type WalPaths, memberDatabaseOf } from '../member/paths.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan, NamedSnap } from '../member/wal-scan.ts';
 import { VERSIONS } from '../store/schema/buckets.ts';
@@ -32,8 +32,8 @@ import { isCanonical } from './canonical.ts';
 import type { ByteLine, StartReport, VerifyReport } from './report.ts';
 import { judgeStart } from './start.ts';
 
-export interface LogCheckOptions {
-  input: LogInput;
+export interface WalCheckOptions {
+  input: WalPaths;
   state: SchemaState | undefined;
   sink: FindingSink;
   bytes: ByteLine[];
@@ -47,7 +47,7 @@ export interface LogCheckOptions {
  * Checks the WAL and the raft snapshots. Returns the starting point of each etcd version, or an empty list if there is
  * no WAL.
  */
-export async function checkLog(options: LogCheckOptions): Promise<StartReport[]> {
+export async function checkWal(options: WalCheckOptions): Promise<StartReport[]> {
   const { input, state, sink, bytes, facts } = options;
   const { walDir } = input;
   const found = (code: ErrorCode, severity: Severity, message: string, file = walDir, hint?: string): void =>
@@ -97,7 +97,7 @@ export async function checkLog(options: LogCheckOptions): Promise<StartReport[]>
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
-function checkOtherNames(others: string[], { input, bytes }: LogCheckOptions, found: Found): void {
+function checkOtherNames(others: string[], { input, bytes }: WalCheckOptions, found: Found): void {
   for (const name of others) {
     const path = join(input.walDir, name);
     const size = entrySize(path);
@@ -112,7 +112,7 @@ function checkOtherNames(others: string[], { input, bytes }: LogCheckOptions, fo
   }
 }
 
-function accountLog(reader: LogReader, bytes: ByteLine[]): void {
+function accountLog(reader: WalReader, bytes: ByteLine[]): void {
   let read = 0;
   let rest = 0;
   for (const { sizeBytes, readBytes } of reader.summaries) {
@@ -124,7 +124,7 @@ function accountLog(reader: LogReader, bytes: ByteLine[]): void {
 }
 
 /** Compares the database with the WAL. If an entry cannot be applied by any etcd version, returns the reason. */
-async function compareDatabase(wal: EffectiveWal, options: LogCheckOptions): Promise<string | undefined> {
+async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Promise<string | undefined> {
   const { state: schema, source, facts, pacer } = options;
   if (schema && !source) checkPosition({ schema, wal, sink: options.sink });
   if (!schema || !source) return undefined;
@@ -148,7 +148,7 @@ async function compareDatabase(wal: EffectiveWal, options: LogCheckOptions): Pro
 /** Term of a raft snapshot written by `snapshot restore`. A server never uses it: the first leader has term 2. */
 const RESTORE_TERM = 1;
 
-function checkSnapRecords({ wal, snaps }: WalScan, input: LogInput, found: Found): void {
+function checkSnapRecords({ wal, snaps }: WalScan, input: WalPaths, found: Found): void {
   const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
   for (const { name, term, index } of snaps) {
     const path = join(input.memberDir!, 'snap', name);
@@ -201,7 +201,7 @@ function reportUnreadable(
   }
 }
 
-function readSnaps({ input, sink, bytes }: LogCheckOptions): {
+function readSnaps({ input, sink, bytes }: WalCheckOptions): {
   snaps: NamedSnap[];
   names: string[];
   unreadable: UnreadableSnap[];

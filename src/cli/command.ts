@@ -1,6 +1,6 @@
 /** The definition of a command, and the arguments that it runs with. */
 import type { Context } from '../ops/context.ts';
-import type { Ending } from './exit.ts';
+import type { ExitStatus } from './exit.ts';
 import type { Flags, FlagValues } from './flags.ts';
 import type { GLOBAL_FLAGS } from './shared-flags.ts';
 import type { Style } from './style.ts';
@@ -61,7 +61,7 @@ export interface Command {
   /** Command lines without the program name, each with its purpose. */
   examples: readonly (readonly [line: string, purpose: string])[];
   /** Runs the command and returns its outcome, which defaults to `good`. Throws on failure. */
-  run(call: CommandCall): Promise<Ending | void>;
+  run(call: CommandCall): Promise<ExitStatus | void>;
 }
 
 /** Returns `command` unchanged. The signature makes the compiler check that `run` reads only defined flags. */
@@ -69,7 +69,7 @@ export function defineCommand<const F extends Flags>(
   command: Omit<Command, 'flags' | 'required' | 'run'> & {
     flags: F;
     required?: readonly (keyof NoInfer<F> & string)[];
-    run: (call: CommandCall<NoInfer<F>>) => Promise<Ending | void>;
+    run: (call: CommandCall<NoInfer<F>>) => Promise<ExitStatus | void>;
   },
 ): Command {
   return command as Command;

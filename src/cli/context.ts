@@ -28,10 +28,10 @@ export function makeContext(options: ContextOptions): Context {
   const logOptions = { level, caller: options.caller };
   const log = options.flags['log-format'] === 'json' ? jsonLog(logOptions) : consoleLog(logOptions);
   // Under --compat, notices go to the log, as in etcdutl.
-  const tell = options.style.compat
+  const notice = options.style.compat
     ? (line: string) => log.info({}, line)
     : (line: string) => writeError(`${escapeControls(line)}\n`);
-  return plainContext({ log, signal: stopSignal(), tell, stdout: writeData, ...progressOnTerminal() });
+  return plainContext({ log, signal: stopSignal(), notice, stdout: writeData, ...progressOnTerminal() });
 }
 
 interface LogOptions {

@@ -29,12 +29,12 @@ export const EXIT_CODES = {
   interrupted: 130,
 } as const;
 
-export type Ending = keyof typeof EXIT_CODES;
+export type ExitStatus = keyof typeof EXIT_CODES;
 
 /** Exit codes of commands that compare. As in diff(1), 1 means a difference and 2 a failure. */
-export const COMPARISON_EXIT_CODES: Readonly<Record<Ending, number>> = { ...EXIT_CODES, failed: 2 };
+export const COMPARISON_EXIT_CODES: Readonly<Record<ExitStatus, number>> = { ...EXIT_CODES, failed: 2 };
 
-const UPSTREAM_EXIT_CODES: Record<Ending, number> = {
+const UPSTREAM_EXIT_CODES: Record<ExitStatus, number> = {
   good: 0,
   different: 1,
   failed: 1,
@@ -51,7 +51,7 @@ const UPSTREAM_BY_CODE: Partial<Record<ErrorCode, number>> = {
   'usage.arguments': 128,
 };
 
-export function endingOf(error: unknown): Ending {
+export function exitStatusOf(error: unknown): ExitStatus {
   if (error instanceof UsageError) return 'usage';
   if (error instanceof CorruptError) return 'damage';
   if (error instanceof RefusedError) return 'refused';
@@ -59,7 +59,7 @@ export function endingOf(error: unknown): Ending {
   return isInterruption(error) ? 'interrupted' : 'failed';
 }
 
-export function exitCodeOf(ending: Ending, style: Style, error?: unknown): number {
+export function exitCodeOf(ending: ExitStatus, style: Style, error?: unknown): number {
   if (!style.compat) return EXIT_CODES[ending];
   const byCode = error instanceof ToolError ? UPSTREAM_BY_CODE[error.code] : undefined;
   return byCode ?? UPSTREAM_EXIT_CODES[ending];

@@ -10,7 +10,7 @@ import { ToolError } from '../errors.ts';
 const STDOUT = 1;
 const STDERR = 2;
 const RETRY_MS = 2;
-/** Buffer size of {@link writeSoon} in bytes. */
+/** Buffer size of {@link writeBuffered} in bytes. */
 const GATHERED_MAX = 256 << 10;
 /** Maximum number of UTF-8 bytes per UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3;
@@ -56,7 +56,7 @@ export function writeReport(text: string): void {
  * Adds a chunk to the stdout buffer. The unbuffered write functions flush this buffer first, so output stays in order.
  * Returns false once stdout is closed, so that the caller can stop.
  */
-export function writeSoon(part: string | Uint8Array): boolean {
+export function writeBuffered(part: string | Uint8Array): boolean {
   const isText = typeof part === 'string';
   const room = isText ? part.length * UNIT_BYTES_MAX : part.length;
   if (gatheredSize + room > GATHERED_MAX) flush();

@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import { ToolError, UsageError } from '../errors.ts';
 import { type CommandLine, hasDebugFlag, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { CommandCall, Command } from './command.ts';
-import { COMPARISON_EXIT_CODES, describeError, type Ending, endingOf, exitCodeOf } from './exit.ts';
+import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
 import { flagText, flagValues } from './flags.ts';
 import type { NamedOutput } from './output-names.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
@@ -48,7 +48,7 @@ export async function run(invocation: Invocation): Promise<number> {
     writeError(describeError(error, style, hasDebugFlag(line?.flags ?? [])));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
-    return codeOf(endingOf(error), style, { command: line?.command, error });
+    return codeOf(exitStatusOf(error), style, { command: line?.command, error });
   }
 }
 
@@ -101,7 +101,7 @@ async function runCommand(
     style,
     context: () => openContext(command, flags, style),
   };
-  const start = async (): Promise<Ending | void> => {
+  const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
     if (command.isHashed && operand !== undefined)
       (await import('../bytes/hash/sha256.ts')).prepareSha256(operand);
@@ -125,7 +125,7 @@ function outputsOf(command: Command, values: Readonly<Record<string, unknown>>):
 }
 
 function codeOf(
-  ending: Ending,
+  ending: ExitStatus,
   style: Style,
   { command, error }: { command: Command | undefined; error?: unknown },
 ): number {

@@ -2,7 +2,7 @@
 import type { FindingSink } from '../errors.ts';
 import type { StoredSchema } from '../ops/inspect/kv/schema.ts';
 import type { CommandCall } from './command.ts';
-import type { Ending } from './exit.ts';
+import type { ExitStatus } from './exit.ts';
 import { DamageReport } from './print/damage.ts';
 import { openList } from './print/list.ts';
 import type { ReportEntry } from './print/report.ts';
@@ -12,7 +12,7 @@ import type { SHARED_FLAGS } from './shared-flags.ts';
 export async function printSchemaList(
   call: CommandCall<Pick<typeof SHARED_FLAGS, 'wal-dir'>>,
   entriesOf: (schema: StoredSchema, report: FindingSink) => readonly ReportEntry[],
-): Promise<Ending> {
+): Promise<ExitStatus> {
   const list = openList(call);
   const path = call.operands[0]!;
   const damage = new DamageReport();

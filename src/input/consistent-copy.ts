@@ -24,12 +24,12 @@ interface CopyOptions {
 
 /** Opens a consistent copy if etcd has locked the database and a copy can be made. Otherwise opens the file itself. */
 export async function openStill(path: string, options: CopyOptions = {}): Promise<Database> {
-  const copy = isLockedByOther(path) ? await openStillCopy(path, options) : undefined;
+  const copy = isLockedByOther(path) ? await openConsistentCopy(path, options) : undefined;
   return copy ?? openDatabase(path, options.report);
 }
 
 /** Opens a temporary copy, which is unlinked at once. Returns undefined if the file is too large or keeps changing. */
-export async function openStillCopy(
+export async function openConsistentCopy(
   path: string,
   { signal, report }: CopyOptions = {},
 ): Promise<Database | undefined> {

@@ -17,7 +17,7 @@ export interface Context {
   /** Returns a sink for the progress of a long task, in bytes done and total bytes. */
   progress?: (label: string) => ProgressSink;
   /** Receives informational lines, such as a note about a step that takes extra time or disk space. */
-  tell?: (line: string) => void;
+  notice?: (line: string) => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
 }

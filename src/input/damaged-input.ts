@@ -5,7 +5,7 @@ import type { Context } from '../ops/context.ts';
 import { type InputOptions, OpenedInput, openInput } from './input.ts';
 
 /** Like `openInput`, but treats a file whose first sector is unreadable as a plain file. */
-export async function openRemnant(
+export async function openDamagedInput(
   path: string,
   options: InputOptions,
   context: Context,

@@ -26,7 +26,7 @@ export function sizeAtLeast(path: string): number {
 }
 
 /** Throws `io.no-space` if the temporary directory has less than `neededBytes` free. */
-export function assertRoom(path: string, neededBytes: number): void {
+export function assertFreeSpace(path: string, neededBytes: number): void {
   const { bavail, bsize } = statfsSync(tmpdir());
   const freeBytes = bavail * bsize;
   if (neededBytes <= freeBytes) return;

@@ -3,7 +3,8 @@
  * temporary directory that the returned `OpenedInput` owns. For a plain file, only the first bytes are read.
  *
  * Lower layers work with the real paths in the temporary directory. Their results, errors, findings and log lines pass
- * through `finish`, `shown`, `showing` or `context`, which replace those paths with the path that the user gave.
+ * through `finish`, `shown`, `withDisplayPathsFor` or `context`, which replace those paths with the path that the user
+ * gave.
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
@@ -11,7 +12,7 @@ import type { InputKind, LevelCheck } from '../check/report.ts';
 import { type Finding, RefusedError } from '../errors.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
-import { type Input, type LogInput, recognise, recogniseLog } from '../member/paths.ts';
+import { type InputPaths, type WalPaths, recognise, recogniseWal } from '../member/paths.ts';
 import type { Base, BaseOptions } from '../state/base.ts';
 import { archiveOf } from './archive.ts';
 import type { Context } from './context.ts';
@@ -59,7 +60,7 @@ export class OpenedInput implements Disposable {
   /** The findings in `damage` that a check with {@link level} would not report again. */
   readonly ownDamage: readonly Finding[];
   readonly #scratch: Scratch | undefined;
-  #files: Input | undefined;
+  #files: InputPaths | undefined;
 
   constructor(name: string, { walDir }: InputOptions, context: Context, scratch?: Scratch) {
     const { path = name, damage = [], copy } = scratch ?? {};
@@ -76,13 +77,13 @@ export class OpenedInput implements Disposable {
   }
 
   /** Paths of the database and the member's directories. Throws `io.` errors and `kind.unknown`. */
-  get files(): Input {
+  get files(): InputPaths {
     return (this.#files ??= recognise(this.path, this));
   }
 
   /** Like {@link files}, but also accepts a directory of WAL segments. */
-  get walFiles(): LogInput {
-    return recogniseLog(this.path, this);
+  get walFiles(): WalPaths {
+    return recogniseWal(this.path, this);
   }
 
   get kind(): InputKind {
@@ -122,7 +123,7 @@ export class OpenedInput implements Disposable {
   }
 
   /** Wraps the callback `take` so that its argument first passes through {@link shown}. */
-  showing<T>(take: (value: T) => void): (value: T) => void {
+  withDisplayPathsFor<T>(take: (value: T) => void): (value: T) => void {
     return this.#scratch ? (value) => take(this.shown(value)) : take;
   }
 

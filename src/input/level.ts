@@ -12,7 +12,7 @@ import { LevelView } from '../store/backend/level-files.ts';
 import { levelSource } from '../store/level-copy.ts';
 import { boltOutput, rewrite } from '../store/rewrite.ts';
 import type { Context } from './context.ts';
-import { assertRoom } from './free-space.ts';
+import { assertFreeSpace } from './free-space.ts';
 
 const FILE_MODE = 0o600;
 /** Maximum number of findings kept. `verify` reports all of them. */
@@ -33,7 +33,7 @@ export async function copyLevel(level: string, output: string, context: Context)
   const rowDamage: Finding[] = [];
   const { directory } = LevelView.open(level, { report: once((finding) => damage.push(finding)) });
   try {
-    assertRoom(level, directory.sizeBytes);
+    assertFreeSpace(level, directory.sizeBytes);
     const files = listNames(level).flatMap((name) => entryAt(join(level, name)) ?? []);
     const { disk, signal, progress } = context;
     const pacer = new Pacer({ signal, progress: progress?.(`copying ${level}`) });

@@ -25,14 +25,14 @@ export class DisplayNames {
 
   /** Returns a context whose log, progress labels and notes use display names. */
   shownIn(context: Context): Context {
-    const { log, progress, tell } = context;
+    const { log, progress, notice } = context;
     const at = (level: keyof Context['log']) => (fields: object, message: string) =>
       log[level](this.shown(fields), this.#text(message));
     return {
       ...context,
       log: { debug: at('debug'), info: at('info'), warn: at('warn') },
       ...(progress && { progress: (label) => progress(this.#text(label)) }),
-      ...(tell && { tell: (line) => tell(this.#text(line)) }),
+      ...(notice && { notice: (line) => notice(this.#text(line)) }),
     };
   }
 

@@ -66,7 +66,7 @@ export class Scratch {
       this.damage.push(...damage);
       this.names.add(place, name);
       this.path = place;
-      this.context.tell?.(`${name}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
+      this.context.notice?.(`${name}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
       archive = archiveOf(join(place, rest));
     }
   }
@@ -79,6 +79,6 @@ export class Scratch {
     this.copy = { ...(await copyLevel(directory, file, this.context)), directory, file };
     this.names.add(file, directory);
     const size = humanizeBytes(this.copy.sizeBytes);
-    this.context.tell?.(`${directory}: a LevelDB, copied to a temporary file, ${size}`);
+    this.context.notice?.(`${directory}: a LevelDB, copied to a temporary file, ${size}`);
   }
 }

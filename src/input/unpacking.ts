@@ -12,7 +12,7 @@ import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
-import { assertRoom, sizeAtLeast } from './free-space.ts';
+import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { PartWriter } from './part-writer.ts';
 
 /** Maximum number of databases listed in an error. */
@@ -62,7 +62,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
       try {
         // The free space check skips WAL segments, because a new segment is mostly zeros, which take no disk space.
         const isChecked = writer.isWanted(part) && kindOfPath(part.name) !== 'segment';
-        if (isChecked) assertRoom(path, part.sizeBytes ?? sizeAtLeast(path));
+        if (isChecked) assertFreeSpace(path, part.sizeBytes ?? sizeAtLeast(path));
         await writer.add(part);
       } catch (error) {
         keep(error);

@@ -10,7 +10,7 @@ import { requestName, requestOf } from '../format/proto/request.ts';
 import { ALARM_ACTION, type InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import type { V2Request } from '../format/proto/v2pb.ts';
 import { quickPut } from '../format/wal/quick-put.ts';
-import type { LogEvent } from '../format/wal/reader.ts';
+import type { WalEvent } from '../format/wal/reader.ts';
 
 /** An entry that concerns the cluster. */
 export type ClusterEvent = { index: number } & (
@@ -53,7 +53,7 @@ export class ClusterLog {
   }
 
   /** Processes the next WAL event. Throws `proto.malformed` for an entry that does not decode. */
-  add(event: LogEvent): void {
+  add(event: WalEvent): void {
     if (event.kind === 'truncate') this.#truncate(event.index);
     else if (event.kind === 'entry') this.#entry(event);
   }
@@ -68,7 +68,7 @@ export class ClusterLog {
     if (this.#index !== undefined && this.#index >= from) this.termAtIndex = undefined;
   }
 
-  #entry({ index, term, type, data, at }: LogEvent & { kind: 'entry' }): void {
+  #entry({ index, term, type, data, at }: WalEvent & { kind: 'entry' }): void {
     if (index === this.#index) this.termAtIndex = term;
     if (type === ENTRY_TYPE.confChange) {
       const { context, ...change } = confChange.decode(data, at);

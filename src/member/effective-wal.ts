@@ -11,7 +11,7 @@ import { entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/pro
 import type { WalSnapshot } from '../format/proto/walpb.ts';
 import { quickEntry } from '../format/wal/entry.ts';
 import { RECORD_TYPE } from '../format/wal/layout.ts';
-import { type LogEvent, LogReader, type Position, type Segment } from '../format/wal/reader.ts';
+import { type WalEvent, WalReader, type Position, type Segment } from '../format/wal/reader.ts';
 import { SegmentReader } from '../format/wal/segment.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
 import { changedWhileRead } from '../store/database.ts';
@@ -32,13 +32,13 @@ interface ScanOptions {
   pacer: Pacer;
   /** Receives a finding for each damage. If it is omitted, the first damage is thrown as `CorruptError`. */
   findings?: FindingSink;
-  onEvent?: (event: LogEvent) => void;
+  onEvent?: (event: WalEvent) => void;
   /** Reads every intact record, also after a tear. Requires `findings`. */
   readsPastTear?: boolean;
 }
 
 /** Consecutive entries between two gaps of a WAL. Damage and received raft snapshots cause gaps. */
-export interface Stretch {
+export interface EntrySpan {
   firstIndex: number;
   lastIndex: number;
   /** Index up to which the WAL shows that these entries are committed. */
@@ -70,7 +70,7 @@ export class EffectiveWal {
    * The reader that scanned the WAL. It provides the metadata, the last HardState, the snapshot records and the
    * position at which the WAL ends.
    */
-  readonly reader: LogReader;
+  readonly reader: WalReader;
   readonly cluster = new ClusterLog();
   /** Highest index at which `--force-new-cluster` has replaced an entry; 0 if there is none. */
   lastForcedIndex = 0;
@@ -81,8 +81,8 @@ export class EffectiveWal {
   /** Whether damage was found after the last entry so far. */
   isEndDamaged = false;
   #runs: Run[] = [];
-  /** The stretches before the last gap. */
-  readonly #earlier: Stretch[] = [];
+  /** The spans before the last gap. */
+  readonly #earlier: EntrySpan[] = [];
   /** Last commit index that is known to refer to the entries in `#runs`. */
   #runsCommit = 0;
   /** Index of the last raft snapshot that was received from a leader. */
@@ -103,7 +103,7 @@ export class EffectiveWal {
       }
       findings!(finding);
     };
-    this.reader = new LogReader(segments, findings ? { findings: report, readsPastTear } : {});
+    this.reader = new WalReader(segments, findings ? { findings: report, readsPastTear } : {});
   }
 
   /** Reads and verifies every record once. */
@@ -155,12 +155,12 @@ export class EffectiveWal {
     return this.#read(this.#runs, range, direction);
   }
 
-  /** Returns all stretches in WAL order. The last one holds the effective entries, if there are any. */
-  stretches(): Stretch[] {
-    return [...this.#earlier, ...this.#currentStretch()];
+  /** Returns all spans in WAL order. The last one holds the effective entries, if there are any. */
+  spans(): EntrySpan[] {
+    return [...this.#earlier, ...this.#currentSpan()];
   }
 
-  #currentStretch(): Stretch[] {
+  #currentSpan(): EntrySpan[] {
     const runs = this.#runs;
     if (runs.length === 0) return [];
     const { firstIndex, lastIndex } = this;
@@ -175,8 +175,8 @@ export class EffectiveWal {
     ];
   }
 
-  #endStretch(): void {
-    this.#earlier.push(...this.#currentStretch());
+  #endSpan(): void {
+    this.#earlier.push(...this.#currentSpan());
     this.#runs = [];
   }
 
@@ -192,7 +192,7 @@ export class EffectiveWal {
     }
   }
 
-  #add(event: LogEvent): void {
+  #add(event: WalEvent): void {
     // Terms and indexes start at 1. A zero comes from a record whose type is damaged.
     if (event.kind === 'entry' && event.term > 0 && event.index > 0) this.#addEntry(event);
     else if (event.kind === 'state' && event.state.term > 0) this.#addState(event.state);
@@ -231,7 +231,7 @@ export class EffectiveWal {
       if (type === ENTRY_TYPE.confChange) this.lastForcedIndex = lastIndex;
       this.#conflict = { term, lastIndex };
       this.#truncate(index);
-    } else if (index > lastIndex + 1) this.#endStretch();
+    } else if (index > lastIndex + 1) this.#endSpan();
 
     const end = at.offset + data.length + FRAME_OVERHEAD_MAX;
     // A run must not include damaged bytes, because it is read again without checks.
@@ -266,7 +266,7 @@ export class EffectiveWal {
   #acceptSnapshot(): void {
     this.#receivedIndex = this.#pendingSnapshot!.index;
     this.#pendingSnapshot = undefined;
-    this.#endStretch();
+    this.#endSpan();
   }
 }
 

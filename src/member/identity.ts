@@ -1,6 +1,6 @@
 /** Determines the member id, cluster id and term that a server puts into its response headers. */
 import { clusterId } from '../format/ids.ts';
-import { LogReader, type Segment } from '../format/wal/reader.ts';
+import { WalReader, type Segment } from '../format/wal/reader.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { indexOf } from '../store/schema/rows.ts';
 
@@ -25,7 +25,7 @@ export function walOwnerOf(
   segments: readonly Segment[],
 ): WalOwner {
   const term = rows.get('meta', TERM);
-  const log = new LogReader(segments.slice(-1), { findings: () => {} });
+  const log = new WalReader(segments.slice(-1), { findings: () => {} });
   // Up to 3.4 the term is only in the WAL, so the scan continues to the last HardState.
   for (const _ of log.events()) if (term && log.metadata) break;
   return {

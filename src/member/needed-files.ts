@@ -5,14 +5,14 @@ import { openFile } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding } from '../errors.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
-import { LogReader, type Segment } from '../format/wal/reader.ts';
-import type { LogRange } from '../ops/bundle/manifest.ts';
+import { WalReader, type Segment } from '../format/wal/reader.ts';
+import type { WalRange } from '../ops/bundle/manifest.ts';
 import type { SnapPoint } from './start.ts';
 
 /** Summary of a WAL. */
 export interface LogFacts {
-  reader: LogReader;
-  range: LogRange | undefined;
+  reader: WalReader;
+  range: WalRange | undefined;
   /** The first fatal finding. */
   damage: Finding | undefined;
 }
@@ -26,7 +26,7 @@ export async function readLogFacts(segments: readonly Segment[], pacer: Pacer): 
   const findings = (finding: Finding): void => {
     if (finding.severity === 'fatal') damage ??= finding;
   };
-  const reader = new LogReader(segments, { findings });
+  const reader = new WalReader(segments, { findings });
   let firstTerm = 0;
   for (const event of reader.events()) {
     if (event.kind === 'entry' && event.index === reader.firstIndex) firstTerm = event.term;

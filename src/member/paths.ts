@@ -9,7 +9,7 @@ import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { mistakenDirectory } from './locate.ts';
 
-export interface Input {
+export interface InputPaths {
   kind: InputKind;
   /** Path of the database file. */
   database: string;
@@ -19,7 +19,7 @@ export interface Input {
 }
 
 /** A WAL directory, with the member directory and the database if they exist. */
-export interface LogInput {
+export interface WalPaths {
   kind: InputKind;
   database: string | undefined;
   memberDir: string | undefined;
@@ -33,11 +33,11 @@ export interface RecogniseOptions {
   databaseCopy?: string | undefined;
 }
 
-/** Returns the path of the database in a member directory. Unlike `Input.database`, it never refers to a copy. */
+/** Returns the path of the database in a member directory. Unlike `InputPaths.database`, it never refers to a copy. */
 export const memberDatabaseOf = (memberDir: string): string => join(memberDir, 'snap', 'db');
 
 /** Returns the WAL input for a data directory, a member directory or a directory of segments. */
-export function recogniseLog(path: string, options: RecogniseOptions = {}): LogInput {
+export function recogniseWal(path: string, options: RecogniseOptions = {}): WalPaths {
   const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
   if (isDirectory && listNames(path).some((name) => parseSegmentName(name)))
     return { kind: 'log directory', database: undefined, memberDir: undefined, walDir: path };
@@ -58,7 +58,7 @@ export function recogniseLog(path: string, options: RecogniseOptions = {}): LogI
  * Determines the kind of input at `path`. Throws an `io.*` error if the path is unreadable, and `kind.unknown` for a
  * directory that etcd did not create.
  */
-export function recognise(path: string, options: RecogniseOptions = {}): Input {
+export function recognise(path: string, options: RecogniseOptions = {}): InputPaths {
   let stat;
   try {
     stat = statSync(path);

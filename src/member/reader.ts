@@ -6,7 +6,7 @@ import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { type Member } from '../format/proto/member-json.ts';
 import type { HardState } from '../format/proto/raftpb.ts';
 import { parseSnapName } from '../format/snap/file.ts';
-import { listSegments, type LogEnd, LogReader, type Segment } from '../format/wal/reader.ts';
+import { listSegments, type WalEnd, WalReader, type Segment } from '../format/wal/reader.ts';
 import { type Log, plainContext } from '../ops/context.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
 import type { Database } from '../store/database.ts';
@@ -15,7 +15,7 @@ import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
 import { ClusterLog } from './cluster-log.ts';
 import type { MemberState } from './member-state.ts';
 import { clusterOf } from './membership.ts';
-import { type Input } from './paths.ts';
+import { type InputPaths } from './paths.ts';
 import { listSnapDir, readSnaps } from './snap-reader.ts';
 import { replayMembership } from './v2-membership.ts';
 
@@ -27,12 +27,12 @@ export interface MigrationPaths {
 }
 
 /** A WAL that was read to its end and can be appended to. */
-export interface MemberLog {
+export interface MemberWal {
   segments: readonly Segment[];
   /** Id of the member that wrote the WAL. */
   nodeId: bigint;
   state: HardState;
-  end: LogEnd;
+  end: WalEnd;
   cluster: ClusterLog;
   lastIndex: number;
   records: MemberState['records'];
@@ -54,11 +54,11 @@ export function schemaOf({ bolt, path }: Database, report?: FindingSink): Schema
 }
 
 /** Reads the WAL. Throws on damage that would stop a server, but accepts a torn tail. */
-export async function readLog(
+export async function readWal(
   walDir: string,
   consistentIndex: number | undefined,
   pacer: Pacer,
-): Promise<MemberLog> {
+): Promise<MemberWal> {
   const { segments } = listSegments(walDir);
   if (segments.length === 0) {
     throw new CorruptError('wal.sequence', `there are no segments in ${walDir}`, {
@@ -74,8 +74,8 @@ export async function readSegments(
   segments: readonly Segment[],
   consistentIndex: number | undefined,
   pacer: Pacer,
-): Promise<MemberLog> {
-  const reader = new LogReader(segments);
+): Promise<MemberWal> {
+  const reader = new WalReader(segments);
   const cluster = new ClusterLog(consistentIndex);
   try {
     for (const event of reader.events()) {
@@ -110,7 +110,7 @@ export async function readMember(
   paths: MigrationPaths,
   log: Log,
   pacer: Pacer,
-): Promise<{ state: MemberState; log: MemberLog }> {
+): Promise<{ state: MemberState; log: MemberWal }> {
   return readBeside(readDatabaseSchema(paths.database), paths, log, pacer);
 }
 
@@ -120,8 +120,8 @@ export async function readBeside(
   { walDir, snapDir }: Omit<MigrationPaths, 'database'>,
   log: Log,
   pacer: Pacer,
-): Promise<{ state: MemberState; log: MemberLog }> {
-  const wal = await readLog(walDir, schema.consistentIndex, pacer);
+): Promise<{ state: MemberState; log: MemberWal }> {
+  const wal = await readWal(walDir, schema.consistentIndex, pacer);
   const names = listSnapDir(snapDir);
   const snapPaths = names.filter((name) => parseSnapName(name)).map((name) => join(snapDir, name));
   const snaps = readSnaps(snapPaths, log);
@@ -137,7 +137,7 @@ export async function readBeside(
  */
 export async function readFinalMembers(
   schema: SchemaState,
-  { memberDir, walDir }: Pick<Input, 'memberDir' | 'walDir'>,
+  { memberDir, walDir }: Pick<InputPaths, 'memberDir' | 'walDir'>,
   pacer: Pacer,
 ): Promise<Member[] | undefined> {
   if (memberDir === undefined || walDir === undefined) return undefined;

@@ -10,12 +10,12 @@ import { Applier, type ApplierOptions, type Outcome } from '../store/apply/appli
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
-import { KeyValues } from '../store/mvcc/key-values.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { EffectiveWal, WalEntry } from './effective-wal.ts';
 
 /** Requests that never change the state. */
-const QUESTIONS: readonly Outcome['what'][] = [
+const READ_ONLY_REQUESTS: readonly Outcome['what'][] = [
   'range',
   'authenticate',
   'authStatus',
@@ -62,7 +62,7 @@ interface ReplayOptions extends ApplierOptions {
  * Applies the WAL entries to the backend. Throws `CorruptError` if the database or an entry is damaged. Throws
  * `RefusedError` if entries are missing between the consistent index and the start of the WAL.
  */
-export async function replayLog(
+export async function replayWal(
   backend: Backend,
   wal: EffectiveWal,
   options: ReplayOptions,
@@ -97,7 +97,7 @@ export async function replayEntries(
 ): Promise<Omit<Replay, 'lastIndex'>> {
   const { version, indexed, keepsHistory, keepsTxnReads, onMalformed, pacer } = options;
   const rules = { ...REPLAY_RULES[version], ...(keepsTxnReads && { dropsTxnReads: false }) };
-  const keys = indexed ? new KeyValues(backend, indexed) : await KeyValues.open(backend, pacer);
+  const keys = indexed ? new MvccStore(backend, indexed) : await MvccStore.open(backend, pacer);
   if (!keepsHistory) while (keys.pending?.step()) await pacer.yieldIfDue();
   const applier = new Applier(backend, keys, options);
   const from = applier.consistentIndex;
@@ -111,8 +111,10 @@ export async function replayEntries(
       const { what, rejection, bypassed, compaction } = applier.apply(entry, at, rules);
       if (!keepsHistory) compaction?.finish();
       counts.set(what, (counts.get(what) ?? 0) + 1);
-      if (rejection && !QUESTIONS.includes(what)) rejected.push({ index, what, reason: rejection.message });
-      if (bypassed && !QUESTIONS.includes(what)) ambiguous.push({ index, what, reason: bypassed.message });
+      if (rejection && !READ_ONLY_REQUESTS.includes(what))
+        rejected.push({ index, what, reason: rejection.message });
+      if (bypassed && !READ_ONLY_REQUESTS.includes(what))
+        ambiguous.push({ index, what, reason: bypassed.message });
     } catch (error) {
       if (!onMalformed || !(error instanceof CorruptError) || error.where?.file !== at.file) throw error;
       onMalformed(error, index);

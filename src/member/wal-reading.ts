@@ -4,9 +4,9 @@ import { isThere } from '../bytes/disk/directory.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding, type FindingSink } from '../errors.ts';
 import { SEGMENT_SIZE } from '../format/wal/layout.ts';
-import { listSegments, type LogEvent, type Segment } from '../format/wal/reader.ts';
+import { listSegments, type WalEvent, type Segment } from '../format/wal/reader.ts';
 import { EffectiveWal } from './effective-wal.ts';
-import { checkBeginning, checkFirstEntry, disguiseOf } from './wal-records.ts';
+import { checkBeginning, checkFirstEntry, wrongRecordType } from './wal-records.ts';
 
 /** Reads every record once and reports damage to `sink`. `segments` must not be empty. */
 export async function scanWal(
@@ -16,8 +16,8 @@ export async function scanWal(
   { readsPastTear = false } = {},
 ): Promise<EffectiveWal> {
   for (const segment of segments) checkBeginning(segment, sink);
-  const onEvent = (event: LogEvent): void => {
-    const message = disguiseOf(event);
+  const onEvent = (event: WalEvent): void => {
+    const message = wrongRecordType(event);
     if (message) sink({ code: 'wal.record.malformed', severity: 'lossy', where: event.at, message });
   };
   const wal = await EffectiveWal.scan(segments, { pacer, findings: sink, onEvent, readsPastTear });

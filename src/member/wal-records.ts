@@ -7,7 +7,7 @@ import type { FindingSink } from '../errors.ts';
 import { REST } from '../format/proto/message.ts';
 import { record as recordMessage } from '../format/proto/walpb.ts';
 import { FRAME_WORD_SIZE, RECORD_TYPE } from '../format/wal/layout.ts';
-import type { LogEvent, LogReader, Segment } from '../format/wal/reader.ts';
+import type { WalEvent, WalReader, Segment } from '../format/wal/reader.ts';
 import { SegmentReader } from '../format/wal/segment.ts';
 
 const FIRST_RECORD_WINDOW = 4096;
@@ -37,7 +37,7 @@ export function checkBeginning(segment: Segment, sink: FindingSink): void {
 }
 
 /** Returns a message if the type of a record appears to be corrupted. No checksum covers the type field. */
-export function disguiseOf(event: LogEvent): string | undefined {
+export function wrongRecordType(event: WalEvent): string | undefined {
   if (event.kind === 'entry' && event.index === 0) return 'an entry has index 0, but indexes start at 1';
   if (event.kind !== 'state') return undefined;
   const { [REST]: rest } = event.state as { [REST]?: { unknown?: Uint8Array } };
@@ -50,7 +50,7 @@ export function disguiseOf(event: LogEvent): string | undefined {
  * segment.
  */
 export function checkFirstEntry(
-  { snapshots, firstIndex }: LogReader,
+  { snapshots, firstIndex }: WalReader,
   { sequence, index, path }: Segment,
   sink: FindingSink,
 ): void {

@@ -102,7 +102,7 @@ export class OutputFile {
       { file: name, mode: this.#mode, canReplace: this.#canReplace },
       {
         send: (write) => writeArchive([{ name, sizeBytes, chunks }], 'db.gz', write),
-        prove: (file) => assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal),
+        verify: (file) => assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal),
       },
       this.#context,
     );

@@ -2,7 +2,7 @@
 import { plural } from '../bytes/text/humanize.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
-import { DOUBTS } from '../recovery/losses.ts';
+import { UNCERTAINTIES } from '../recovery/losses.ts';
 import type { RecoverReport } from './recover.ts';
 
 const BASES: Record<RecoveryBaseKind, (path: string) => string> = {
@@ -23,7 +23,7 @@ export function describeBase({ base: { kind, path, index, revision } }: RecoverR
 export function describeLosses({ losses, affected }: RecoverReport): string[] {
   return [
     ...losses.map(({ message }) => message),
-    ...affected.map(({ count, doubt }) => `${plural(count, 'key')}: ${DOUBTS[doubt]}`),
+    ...affected.map(({ count, doubt }) => `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`),
   ];
 }
 

@@ -8,10 +8,10 @@ import { startSha256 } from '../bytes/hash/sha256.ts';
 import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { RefusedError, UsageError } from '../errors.ts';
-import { openRemnant } from '../input/damaged-input.ts';
+import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
-import { Remains } from '../recovery/inputs/inputs.ts';
-import type { AffectedKey, Doubt, Loss } from '../recovery/losses.ts';
+import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
+import type { AffectedKey, Uncertainty, Loss } from '../recovery/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { outputTo, whileSyncing, writeTrailer } from '../store/new-file.ts';
 import { BOLT_DRY_RUN, boltOutput, rewrite, viewSource } from '../store/rewrite.ts';
@@ -30,7 +30,7 @@ export interface RecoverOptions extends RecoveryOptions {
 
 /** The keys that are affected for one reason. */
 export interface AffectedGroup {
-  doubt: Doubt;
+  doubt: Uncertainty;
   count: number;
   /** The first few keys. */
   examples: AffectedKey[];
@@ -73,9 +73,9 @@ export async function recover(
   const inputs: OpenedInput[] = [];
   try {
     for (const path of new Set(paths))
-      inputs.push(await openRemnant(path, { walDir: options.walDir }, context));
+      inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
     if (options.walDir !== undefined && inputs.every(({ path }) => isFile(path)))
-      inputs.push(await openRemnant(options.walDir, {}, context));
+      inputs.push(await openDamagedInput(options.walDir, {}, context));
     return await inputs.reduce((work, input) => input.finish(work), recoverOpened(inputs, options, context));
   } finally {
     for (const input of inputs) input[Symbol.dispose]();
@@ -92,18 +92,18 @@ export async function recoverOpened(
   const began = performance.now();
   const { signal, progress, disk } = context;
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
-  using remains = await Remains.read(inputs, pacer);
-  const { rows, affectedKeys, ...plan } = await planRecovery(remains, options, pacer).catch(
+  using recoveryInputs = await RecoveryInputs.read(inputs, pacer);
+  const { rows, affectedKeys, ...plan } = await planRecovery(recoveryInputs, options, pacer).catch(
     (error: unknown) => {
       // A concurrent writer explains any other error.
-      remains.assertUnchanged();
+      recoveryInputs.assertUnchanged();
       throw error;
     },
   );
-  const affected = groupByDoubt(affectedKeys());
+  const affected = groupByUncertainty(affectedKeys());
   const isComplete = plan.losses.length === 0 && affected.length === 0;
   const paths = inputs.map(({ name }) => name);
-  const laterPaths = remains.namesBeyond(plan.revision);
+  const laterPaths = recoveryInputs.namesBeyond(plan.revision);
   const report: RecoverReport = {
     ...plan,
     paths,
@@ -120,12 +120,12 @@ export async function recoverOpened(
     staged[staged.push(stageFile(disk, path, { mode: FILE_MODE })) - 1]!;
   try {
     if (options.output !== undefined) {
-      await assertRoomFor(rows, options.output, remains.sizeBytes, pacer);
-      report.backup = await writeBackup(rows, stage(options.output), remains.sizeBytes, context);
+      await assertSpaceFor(rows, options.output, recoveryInputs.sizeBytes, pacer);
+      report.backup = await writeBackup(rows, stage(options.output), recoveryInputs.sizeBytes, context);
     }
     const losses = inputs.reduce((shown, input) => input.shown(shown), plan.losses);
     if (options.lost !== undefined) writeLost(losses, affectedKeys(), stage(options.lost));
-    remains.assertUnchanged();
+    recoveryInputs.assertUnchanged();
     // The backup is committed last, so it never exists without its list of losses.
     commitAllNew(staged.toReversed());
   } finally {
@@ -139,8 +139,8 @@ function isSamePath(a: string, b: string): boolean {
   return basename(a) === basename(b) && folderOf(a) === folderOf(b);
 }
 
-function groupByDoubt(keys: Iterable<AffectedKey>): AffectedGroup[] {
-  const groups = new Map<Doubt, AffectedGroup>();
+function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[] {
+  const groups = new Map<Uncertainty, AffectedGroup>();
   for (const key of keys) {
     const group = groups.get(key.doubt) ?? { doubt: key.doubt, count: 0, examples: [] };
     groups.set(key.doubt, group);
@@ -150,7 +150,7 @@ function groupByDoubt(keys: Iterable<AffectedKey>): AffectedGroup[] {
 }
 
 /** Throws `restore.space` unless the backup fits. Its exact size is computed only if the inputs would not fit. */
-async function assertRoomFor(
+async function assertSpaceFor(
   rows: RecoveryPlan['rows'],
   output: string,
   inputBytes: number,

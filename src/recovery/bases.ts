@@ -12,9 +12,9 @@ import { emptyDatabase } from '../store/empty-database.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
-import type { SurvivingDatabase } from './inputs/database.ts';
-import type { AppliedPoint, MergedWal, SurvivingWal } from './inputs/merged-wal.ts';
-import { landmarksOf, leadsTo } from './inputs/shared-history.ts';
+import type { InputDatabase } from './inputs/database.ts';
+import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
+import { lastWritesOf, leadsTo } from './inputs/shared-history.ts';
 import type { Loss } from './losses.ts';
 import { ignoreDamage } from './pages/page-scan.ts';
 import { differentHistories } from './pages/record-set.ts';
@@ -42,10 +42,10 @@ export interface BaseCandidate extends Pick<RecoveryBase, 'revision' | 'compactR
   open(): Promise<RecoveryBase | undefined>;
 }
 
-export interface Survivors {
+export interface ReadableInputs {
   /** The databases, newest first. */
-  databases: readonly SurvivingDatabase[];
-  wals: readonly SurvivingWal[];
+  databases: readonly InputDatabase[];
+  wals: readonly InputWal[];
   wal: MergedWal;
   /** The etcd version of the data. */
   version: Version;
@@ -56,11 +56,11 @@ export interface Survivors {
 const COMPARED_MAX = 2;
 
 /** Returns the candidates from the newest to the oldest. For one member, the order is that of `state/base.ts`. */
-export function listCandidates(survivors: Survivors): BaseCandidate[] {
-  const { databases, wals, wal, version } = survivors;
+export function listCandidates(readable: ReadableInputs): BaseCandidate[] {
+  const { databases, wals, wal, version } = readable;
   const candidates = databases.flatMap((database) =>
     [database.live, database.older].flatMap((tree) =>
-      tree?.index === undefined || tree.isOpenEnded ? [] : candidateOf(database, tree, survivors),
+      tree?.index === undefined || tree.isOpenEnded ? [] : candidateOf(database, tree, readable),
     ),
   );
   candidates.sort((a, b) => b.revision - a.revision);
@@ -73,13 +73,13 @@ export function listCandidates(survivors: Survivors): BaseCandidate[] {
   return candidates;
 }
 
-function candidateOf(database: SurvivingDatabase, tree: StateTree, survivors: Survivors): BaseCandidate {
+function candidateOf(database: InputDatabase, tree: StateTree, readable: ReadableInputs): BaseCandidate {
   const { revision, compactRevision, schema } = tree;
-  const isRestoredFrom = isRestoreSource(database, tree, survivors);
+  const isRestoredFrom = isRestoreSource(database, tree, readable);
   const point = isRestoredFrom ? { index: 0, term: undefined } : { index: tree.index!, term: schema.term };
   const state = { point, revision, compactRevision };
   const open = async (): Promise<RecoveryBase | undefined> => {
-    if (!(await isUsable(database, tree, { ...survivors, wals: isRestoredFrom ? [] : survivors.wals })))
+    if (!(await isUsable(database, tree, { ...readable, wals: isRestoredFrom ? [] : readable.wals })))
       return undefined;
     // The base is read again without checks of its values, so a new read error must not yield zeros.
     const rows = new BoltView(tree === database.live ? database.file : database.strictOlder());
@@ -94,34 +94,34 @@ function once<T>(run: () => Promise<T>): () => Promise<T> {
   return () => (result ??= run());
 }
 
-function kindOf({ live, member, digest, name }: SurvivingDatabase, tree: StateTree): RecoveryBaseKind {
+function kindOf({ live, member, digest, name }: InputDatabase, tree: StateTree): RecoveryBaseKind {
   if (tree !== live) return 'older meta page';
   if (member && name.endsWith('.snap.db')) return 'received database';
   return digest === 'good' ? 'backup' : 'database';
 }
 
 async function isUsable(
-  database: SurvivingDatabase,
+  database: InputDatabase,
   tree: StateTree,
-  survivors: Survivors,
+  readable: ReadableInputs,
 ): Promise<boolean> {
-  const { pacer } = survivors;
+  const { pacer } = readable;
   const isLiveIntact = await database.check(pacer);
   if (tree === database.live) {
-    if (isLiveIntact) database.damage = await findDisagreement(database, tree, survivors);
+    if (isLiveIntact) database.damage = await findDisagreement(database, tree, readable);
     return database.damage === undefined;
   }
   // The older tree shares almost all pages with the live one, so it has the same wrong values.
   if (isLiveIntact || database.digest === 'wrong' || isContradiction(database.damage)) return false;
   if (await database.damageOf(tree.source, pacer)) return false;
-  return (await findDisagreement(database, tree, survivors)) === undefined;
+  return (await findDisagreement(database, tree, readable)) === undefined;
 }
 
 /** Compares a tree with the WALs and with other databases. A SHA-256 outweighs a difference from a database. */
 async function findDisagreement(
-  database: SurvivingDatabase,
+  database: InputDatabase,
   { source, schema, revision }: StateTree,
-  { databases, wals, pacer }: Survivors,
+  { databases, wals, pacer }: ReadableInputs,
 ): Promise<CorruptError | undefined> {
   const rows = new BoltView(source);
   const index = schema.consistentIndex ?? 0;
@@ -198,9 +198,9 @@ async function compareRecords(
 
 /** Returns whether the WAL's member was restored and has lost its database, and this backup is from before that. */
 function isRestoreSource(
-  { member }: SurvivingDatabase,
+  { member }: InputDatabase,
   { source, schema, revision }: StateTree,
-  { databases, wals, wal }: Survivors,
+  { databases, wals, wal }: ReadableInputs,
 ): boolean {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
   const restored = wals.find((one) => one.wal.isRestored && one.wal.firstIndex === 1)?.wal;
@@ -208,8 +208,8 @@ function isRestoreSource(
   if (isForeignWal({ schema, wal: restored }) || point.index > wal.lastIndex || wal.contradicts(point))
     return true;
   // The restored cluster may have reached the same index in the same term.
-  const landmarks = landmarksOf(new BoltView(source), revision);
-  return landmarks.length > 0 && !wals.some((one) => leadsTo(one.wal, landmarks, point));
+  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  return lastWrites.length > 0 && !wals.some((one) => leadsTo(one.wal, lastWrites, point));
 }
 
 /** Returns the backup as `snapshot restore` leaves it before the first entry. */
@@ -229,7 +229,7 @@ function asRestored(base: RecoveryBase): RecoveryBase {
 export function findForeignWal({
   databases,
   wals,
-}: Pick<Survivors, 'databases' | 'wals'>): ToolError | undefined {
+}: Pick<ReadableInputs, 'databases' | 'wals'>): ToolError | undefined {
   for (const { live, member, name } of databases) {
     const { wal } = member?.wal ?? wals[0] ?? {};
     if (!wal || !live || live.damaged.size > 0 || schemaVersionOf(live.schema) === '3.4') continue;

@@ -9,14 +9,14 @@
 import type { Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
-import { shareMember, type Survivors } from './bases.ts';
-import type { SurvivingDatabase } from './inputs/database.ts';
-import type { SurvivingWal } from './inputs/merged-wal.ts';
+import { shareMember, type ReadableInputs } from './bases.ts';
+import type { InputDatabase } from './inputs/database.ts';
+import type { InputWal } from './inputs/merged-wal.ts';
 import {
   compareRevision,
   compareWals,
   hasWritten,
-  landmarksOf,
+  lastWritesOf,
   leadsTo,
   rowsAt,
   writeIn,
@@ -24,10 +24,10 @@ import {
 import type { Loss } from './losses.ts';
 import { comparePositions, type FoundRecord, readRecord } from './pages/found-record.ts';
 import { scanRecords } from './pages/page-scan.ts';
-import type { Advanced } from './replay-to.ts';
+import type { Replayed } from './replay-to.ts';
 import type { Salvaged } from './salvage/salvage.ts';
 
-type Result = Advanced & { salvaged?: Salvaged };
+type Result = Replayed & { salvaged?: Salvaged };
 
 /** The position of a database in its history, and its records. */
 interface State {
@@ -38,11 +38,11 @@ interface State {
 }
 
 interface StoredState extends State {
-  landmarks: Pair[][];
+  lastWrites: Pair[][];
 }
 
 /** An input without proof. `unused` means that nothing speaks against it, and that the result does not depend on it. */
-interface Stranger {
+interface UnprovenInput {
   path: string;
   verdict: keyof typeof LOSSES | 'unused';
 }
@@ -55,12 +55,12 @@ const LOSSES = {
 
 export async function checkLineage(
   result: Result,
-  survivors: Survivors,
+  readable: ReadableInputs,
 ): Promise<{ losses: Loss[]; warnings: string[] }> {
-  const strangers = await findStrangers(result, survivors);
-  const unused = strangers.filter(({ verdict }) => verdict === 'unused').map(({ path }) => path);
+  const unproven = await findUnproven(result, readable);
+  const unused = unproven.filter(({ verdict }) => verdict === 'unused').map(({ path }) => path);
   return {
-    losses: strangers.flatMap(({ path, verdict }) =>
+    losses: unproven.flatMap(({ path, verdict }) =>
       verdict === 'unused' ? [] : { kind: 'history', message: `${path} ${LOSSES[verdict]}` },
     ),
     warnings:
@@ -70,17 +70,17 @@ export async function checkLineage(
   };
 }
 
-async function findStrangers(result: Result, survivors: Survivors): Promise<Stranger[]> {
+async function findUnproven(result: Result, readable: ReadableInputs): Promise<UnprovenInput[]> {
   const { base, salvaged } = result;
-  const { databases, wals } = survivors;
+  const { databases, wals } = readable;
   const inputs = new Set([...databases.map((one) => one.member?.wal ?? one.member ?? one), ...wals]);
   if (inputs.size < 2) return [];
   const newestFile = salvaged?.records.findLast(({ origin }) => origin.source)?.origin.path;
   const anchor = databases.find(({ name }) => name === (newestFile ?? base.path));
   // The live tree of that file was rejected, perhaps because it has another history.
   const older = base.kind === 'older meta page' ? anchor?.older : undefined;
-  const anchorState = anchor && (await stateOf(anchor, survivors, older));
-  const provenWals = findProvenWals(result, survivors, anchor, anchorState);
+  const anchorState = anchor && (await stateOf(anchor, readable, older));
+  const provenWals = findProvenWals(result, readable, anchor, anchorState);
   // A salvaged result holds the records of every input, so a comparison with it would prove nothing.
   const reference: State = (salvaged && anchorState) ?? {
     revision: result.revision,
@@ -88,11 +88,11 @@ async function findStrangers(result: Result, survivors: Survivors): Promise<Stra
     term: result.point?.term,
     rowsAt: (revision) => Promise.resolve(rowsAt(result.rows, revision) ?? []),
   };
-  const evidence = { ...survivors, result, provenWals, anchor, reference };
+  const evidence = { ...readable, result, provenWals, anchor, reference };
 
-  const strangers: Stranger[] = [];
+  const unproven: UnprovenInput[] = [];
   /** The databases that are part of the result's history, by their own WAL. */
-  const ancestors = new Map<SurvivingWal | undefined, State>();
+  const ancestors = new Map<InputWal | undefined, State>();
   for (const database of databases) {
     const { member } = database;
     if (
@@ -100,30 +100,30 @@ async function findStrangers(result: Result, survivors: Survivors): Promise<Stra
       (member && (member === anchor?.member || provenWals.has(member.wal!)))
     )
       continue;
-    const state = await stateOf(database, survivors);
+    const state = await stateOf(database, readable);
     const verdict = await judgeDatabase(database, state, evidence);
-    if (verdict) strangers.push({ path: database.name, verdict });
+    if (verdict) unproven.push({ path: database.name, verdict });
     else ancestors.set(member?.wal, state);
   }
   for (const wal of wals.filter((one) => !provenWals.has(one))) {
     const verdict = await judgeWal(wal, ancestors.get(wal), evidence);
-    if (verdict) strangers.push({ path: wal.path, verdict });
+    if (verdict) unproven.push({ path: wal.path, verdict });
   }
-  return strangers;
+  return unproven;
 }
 
 /** Returns the WALs that lead to the newest database of the result, and those that overlap with them. */
 function findProvenWals(
   { base }: Result,
-  { wals }: Survivors,
-  anchor: SurvivingDatabase | undefined,
+  { wals }: ReadableInputs,
+  anchor: InputDatabase | undefined,
   state: StoredState | undefined,
-): Set<SurvivingWal> {
-  const isFirst = (one: SurvivingWal): boolean => {
+): Set<InputWal> {
+  const isFirst = (one: InputWal): boolean => {
     const { wal } = one;
-    if (base.point?.index === 0) return wal.stretches()[0]?.firstIndex === 1 && wal.hasNormalEntry;
+    if (base.point?.index === 0) return wal.spans()[0]?.firstIndex === 1 && wal.hasNormalEntry;
     if (anchor?.member?.wal) return one === anchor.member.wal;
-    return state !== undefined && (state.revision === 1 || leadsTo(wal, state.landmarks, state));
+    return state !== undefined && (state.revision === 1 || leadsTo(wal, state.lastWrites, state));
   };
   const proven = new Set(wals.filter(isFirst));
   for (const { wal } of proven)
@@ -132,26 +132,26 @@ function findProvenWals(
   return proven;
 }
 
-interface Evidence extends Survivors {
+interface KnownInputs extends ReadableInputs {
   result: Result;
-  provenWals: ReadonlySet<SurvivingWal>;
+  provenWals: ReadonlySet<InputWal>;
   /** The newest database that the result uses. */
-  anchor: SurvivingDatabase | undefined;
+  anchor: InputDatabase | undefined;
   /** The state with which other databases are compared. */
   reference: State;
 }
 
 /** Returns undefined if the database is part of the result's history. */
 async function judgeDatabase(
-  { name, member, damage, live }: SurvivingDatabase,
+  { name, member, damage, live }: InputDatabase,
   state: StoredState,
-  { result, provenWals, anchor, reference }: Evidence,
-): Promise<Stranger['verdict'] | undefined> {
+  { result, provenWals, anchor, reference }: KnownInputs,
+): Promise<UnprovenInput['verdict'] | undefined> {
   if (state.revision === 1) return undefined;
   const revision = Math.min(state.revision, reference.revision);
   const relation = compareRevision(await state.rowsAt(revision), await reference.rowsAt(revision));
   if (relation === 'different') return 'differs';
-  if ([...provenWals].some(({ wal }) => leadsTo(wal, state.landmarks, state))) return undefined;
+  if ([...provenWals].some(({ wal }) => leadsTo(wal, state.lastWrites, state))) return undefined;
   if (!member && provenWals.size > 0 && damage?.code.startsWith('agreement.')) return 'differs';
   if (relation === 'same') return undefined;
   const isOnlySource = ({ origin, holders }: FoundRecord): boolean =>
@@ -171,13 +171,13 @@ function isRestored({ revision, index = Infinity }: State): boolean {
 
 /** Returns undefined if the result holds the writes of the WAL. `own` is its database, if that has been proven. */
 async function judgeWal(
-  { wal }: SurvivingWal,
+  { wal }: InputWal,
   own: State | undefined,
-  { result, provenWals, reference }: Evidence,
-): Promise<Stranger['verdict'] | undefined> {
+  { result, provenWals, reference }: KnownInputs,
+): Promise<UnprovenInput['verdict'] | undefined> {
   if (!wal.hasNormalEntry) return undefined;
   const { from = 0, to = 0 } = result.replay ?? {};
-  const isApplied = wal.stretches().some(({ firstIndex, lastIndex }) => firstIndex <= to && lastIndex > from);
+  const isApplied = wal.spans().some(({ firstIndex, lastIndex }) => firstIndex <= to && lastIndex > from);
   const hasRebuilt = provenWals.size === 0 && result.salvaged?.records.some(({ origin }) => !origin.source);
   if ((to > from && isApplied) || hasRebuilt) return 'mixed';
   if (own?.index !== undefined) {
@@ -192,8 +192,8 @@ async function judgeWal(
 
 /** Reads records from a tree. Where that is damaged, it scans all pages, once. */
 async function stateOf(
-  database: SurvivingDatabase,
-  { pacer }: Survivors,
+  database: InputDatabase,
+  { pacer }: ReadableInputs,
   tree = database.live ?? database.older,
 ): Promise<StoredState> {
   const { name: path, file: source, sectors, lenient, pageSize } = database;
@@ -218,6 +218,6 @@ async function stateOf(
       .sort(comparePositions)
       .map((one) => ({ key: encodeRevision(at, one.sub, one.isTombstone), value: readRecord(one) }));
   };
-  const landmarks = isEndKnown ? landmarksOf(rows!, revision) : [await read(revision)];
-  return { revision, index: tree?.index, term: tree?.schema.term, landmarks, rowsAt: read };
+  const lastWrites = isEndKnown ? lastWritesOf(rows!, revision) : [await read(revision)];
+  return { revision, index: tree?.index, term: tree?.schema.term, lastWrites, rowsAt: read };
 }

@@ -1,4 +1,4 @@
-/** The account of a recovery: where its records come from, what is lost, and which keys are affected. */
+/** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
 import { latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { checkAgreement } from '../check/agreement.ts';
@@ -9,18 +9,18 @@ import { schemaRows } from '../store/backend/stored-rows.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 import { decodeSchema } from '../store/schema/state.ts';
-import type { Survivors } from './bases.ts';
-import type { SurvivingDatabase } from './inputs/database.ts';
-import type { Remains } from './inputs/inputs.ts';
-import type { SurvivingWal } from './inputs/merged-wal.ts';
+import type { ReadableInputs } from './bases.ts';
+import type { InputDatabase } from './inputs/database.ts';
+import type { RecoveryInputs } from './inputs/inputs.ts';
+import type { InputWal } from './inputs/merged-wal.ts';
 import { checkLineage } from './lineage.ts';
-import type { AffectedKey, Doubt, Loss, SourceCount } from './losses.ts';
+import type { AffectedKey, Uncertainty, Loss, SourceCount } from './losses.ts';
 import { readRecord } from './pages/found-record.ts';
 import { ignoreDamage } from './pages/page-scan.ts';
-import { addedRecords, type Advanced } from './replay-to.ts';
+import { addedRecords, type Replayed } from './replay-to.ts';
 import type { Salvaged } from './salvage/salvage.ts';
 
-export interface Account {
+export interface LossReport {
   sources: SourceCount[];
   losses: Loss[];
   /** Yields the keys that may differ from those of the cluster. A key can appear for several reasons. */
@@ -29,11 +29,11 @@ export interface Account {
   warnings: string[];
 }
 
-type Result = Advanced & { salvaged?: Salvaged };
-type Evidence = Survivors & { remains: Remains };
+type Result = Replayed & { salvaged?: Salvaged };
+type KnownInputs = ReadableInputs & { recoveryInputs: RecoveryInputs };
 
-export async function accountFor(result: Result, evidence: Evidence): Promise<Account> {
-  const { remains, databases, wal } = evidence;
+export async function accountFor(result: Result, evidence: KnownInputs): Promise<LossReport> {
+  const { recoveryInputs, databases, wal } = evidence;
   const { base, salvaged, point, isAtGoal } = result;
   const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, evidence) : [])];
   const atEnd = isAtGoal ? [] : lossesAtEnd(result, evidence);
@@ -46,7 +46,7 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
   const lineage = await checkLineage(result, evidence);
   return {
     sources: await countSources(result, evidence),
-    losses: [...remains.losses, ...inBase, ...result.losses, ...atEnd, ...lineage.losses],
+    losses: [...recoveryInputs.losses, ...inBase, ...result.losses, ...atEnd, ...lineage.losses],
     *affectedKeys() {
       let isIncomplete = inBase.length > 0 || salvaged?.isOpenEnded === true;
       for (const key of salvaged ? doubtfulKeys(salvaged) : []) {
@@ -62,7 +62,7 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
     },
     warnings: [
       ...damage,
-      ...remains.warnings,
+      ...recoveryInputs.warnings,
       ...result.warnings,
       ...lineage.warnings,
       ...forced.map(
@@ -75,25 +75,25 @@ export async function accountFor(result: Result, evidence: Evidence): Promise<Ac
 
 /** Returns whether a database that was not usable may hold later writes than the result. */
 export function mayBeNewer(
-  { live, isRootCertain }: SurvivingDatabase,
-  result: Advanced,
-  survivors: Survivors,
+  { live, isRootCertain }: InputDatabase,
+  result: Replayed,
+  readable: ReadableInputs,
 ): boolean {
   if (live && live.revision > result.revision) return true;
   const isEndKnown =
     isRootCertain && (!live!.isOpenEnded || (live!.index ?? Infinity) <= (result.point?.index ?? 0));
-  return !isEndKnown && !reachesEndOfWal(result, survivors);
+  return !isEndKnown && !reachesEndOfWal(result, readable);
 }
 
 /** Returns whether the result has all committed entries of a WAL whose end is intact. */
-function reachesEndOfWal({ point }: Advanced, { wals, wal }: Survivors): boolean {
+function reachesEndOfWal({ point }: Replayed, { wals, wal }: ReadableInputs): boolean {
   if (!point || wal.contradicts(point) || wal.reach(point) !== wal.lastIndex) return false;
   return wals.some((one) => one.endLoss === undefined && one.wal.lastIndex === wal.lastIndex);
 }
 
-function lossesAtEnd(result: Result, evidence: Evidence): Loss[] {
+function lossesAtEnd(result: Result, evidence: KnownInputs): Loss[] {
   const { point, revision, salvaged } = result;
-  const { wal, wals, databases, remains } = evidence;
+  const { wal, wals, databases, recoveryInputs } = evidence;
   const losses: Loss[] = [];
   const later = (reason: string): void =>
     void losses.push({
@@ -117,7 +117,7 @@ function lossesAtEnd(result: Result, evidence: Evidence): Loss[] {
     );
     const last = Math.max(
       wal.lastIndex,
-      remains.snapshotIndex,
+      recoveryInputs.snapshotIndex,
       ...indexes,
       ...wals.map((one) => one.wal.commit),
     );
@@ -131,19 +131,19 @@ function lossesAtEnd(result: Result, evidence: Evidence): Loss[] {
 }
 
 /** Returns the reason why the inputs may end too early, if there is one. */
-function endOfInputs(result: Result, survivors: Survivors): string | undefined {
-  const { wal, wals, databases } = survivors;
-  const memberOf = (one: SurvivingWal): bigint | undefined => one.wal.reader.metadata?.nodeId;
+function endOfInputs(result: Result, readable: ReadableInputs): string | undefined {
+  const { wal, wals, databases } = readable;
+  const writerIdOf = (one: InputWal): bigint | undefined => one.wal.reader.metadata?.nodeId;
   for (const damaged of wals.filter(({ endLoss }) => endLoss !== undefined)) {
     const { lastIndex } = damaged.wal;
     const intact = wals.filter((one) => one.endLoss === undefined && one.wal.lastIndex >= lastIndex);
     const isContinued = intact.some(
-      (one) => memberOf(one) === memberOf(damaged) && one.wal.lastIndex > lastIndex,
+      (one) => writerIdOf(one) === writerIdOf(damaged) && one.wal.lastIndex > lastIndex,
     );
     // Entries that only one of three members had were not acknowledged. One other member may have been behind.
-    if (!isContinued && new Set(intact.map(memberOf)).size < 2) return `${damaged.path} ${damaged.endLoss}`;
+    if (!isContinued && new Set(intact.map(writerIdOf)).size < 2) return `${damaged.path} ${damaged.endLoss}`;
   }
-  if (reachesEndOfWal(result, survivors)) return undefined;
+  if (reachesEndOfWal(result, readable)) return undefined;
   const withRoot = databases.find(({ isRootLost }) => isRootLost);
   if (withRoot) return `the newest root page of ${withRoot.name} is lost`;
   // A member whose database is as new as the result needs its own WAL. A backup never has one.
@@ -162,7 +162,10 @@ function describeEntries(first: number, last: number): string {
 }
 
 /** Returns losses for damage that a check has found, but that the salvage could neither locate nor repair. */
-async function unexplainedDamage(salvaged: Salvaged, { databases, wals, pacer }: Evidence): Promise<Loss[]> {
+async function unexplainedDamage(
+  salvaged: Salvaged,
+  { databases, wals, pacer }: KnownInputs,
+): Promise<Loss[]> {
   const { rows, records, index } = salvaged;
   const messages: string[] = [];
   for (const { name, digest, file, misplacedMeta } of databases) {
@@ -194,7 +197,7 @@ async function unexplainedDamage(salvaged: Salvaged, { databases, wals, pacer }:
 }
 
 /** Doubts about the bytes of a record. They matter even if the key has a later record. */
-const DAMAGE_DOUBTS: ReadonlyArray<Doubt | undefined> = ['zero-sector', 'conflict', 'history'];
+const DAMAGE_DOUBTS: ReadonlyArray<Uncertainty | undefined> = ['zero-sector', 'conflict', 'history'];
 
 /** Yields the records that may be damaged, and the live keys whose newest record is not certain. */
 function* doubtfulKeys({
@@ -219,7 +222,7 @@ function* doubtfulKeys({
   }
 }
 
-function* namedKeys(entries: Iterable<WalEntry>, doubt: Doubt): Generator<AffectedKey> {
+function* namedKeys(entries: Iterable<WalEntry>, doubt: Uncertainty): Generator<AffectedKey> {
   for (const entry of entries) {
     const request = requestIn(entry);
     const op = request?.leaseRevoke ? undefined : writeOf(request);
@@ -262,7 +265,7 @@ function requestIn(entry: WalEntry): ReturnType<typeof v3RequestOf> {
   }
 }
 
-async function countSources(result: Result, { wals, pacer }: Evidence): Promise<SourceCount[]> {
+async function countSources(result: Result, { wals, pacer }: KnownInputs): Promise<SourceCount[]> {
   const { base, salvaged, revision } = result;
   const sources: SourceCount[] = [];
   const sourceOf = ({ path, by }: Omit<SourceCount, 'recordCount'>): SourceCount => {

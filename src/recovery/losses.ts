@@ -27,7 +27,7 @@ export interface Loss {
 }
 
 /** Reasons why a key in the result may differ from the key in the cluster. */
-export const DOUBTS = {
+export const UNCERTAINTIES = {
   'may-be-old': 'may be old or deleted, because a later write may be missing',
   'page-scan': 'may be old or deleted, because only the page scan found the record',
   'may-be-deleted': 'may be old or deleted, because only an older input has the record',
@@ -39,13 +39,13 @@ export const DOUBTS = {
   'not-applied': 'named by a WAL entry that was not applied',
 } as const;
 
-export type Doubt = keyof typeof DOUBTS;
+export type Uncertainty = keyof typeof UNCERTAINTIES;
 
 export interface AffectedKey {
   key: Uint8Array;
   /** Exclusive end, if a request names a range of keys. */
   rangeEnd?: Uint8Array | undefined;
-  doubt: Doubt;
+  doubt: Uncertainty;
   /** Mod revision of the key in the result. */
   revision?: number;
   /** Index of the WAL entry that names the key. */

@@ -17,16 +17,16 @@ import {
   type BaseCandidate,
   listCandidates,
   type RecoveryBase,
-  type Survivors,
+  type ReadableInputs,
 } from './bases.ts';
-import type { SurvivingDatabase } from './inputs/database.ts';
-import type { Remains } from './inputs/inputs.ts';
+import type { InputDatabase } from './inputs/database.ts';
+import type { RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
-import { type Account, accountFor, mayBeNewer } from './loss-report.ts';
+import { type LossReport, accountFor, mayBeNewer } from './loss-report.ts';
 import type { Loss } from './losses.ts';
 import { byRecency } from './pages/tree.ts';
 import { hasRejectedTxns } from './rejected-txns.ts';
-import { addedRecords, advance, type Advanced, type AdvanceJob, type Goal, isPastGoal } from './replay-to.ts';
+import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
 import { salvage, type Salvaged } from './salvage/salvage.ts';
 
 export interface RecoveryOptions {
@@ -40,7 +40,7 @@ export interface RecoveryOptions {
   isClusterIdIgnored?: boolean | undefined;
 }
 
-export interface RecoveryPlan extends Account {
+export interface RecoveryPlan extends LossReport {
   base: Pick<RecoveryBase, 'kind' | 'path' | 'revision'> & { index: number | undefined };
   /** The entries that are applied to the base, if any. */
   replay: Omit<Replay, 'lastIndex'> | undefined;
@@ -52,22 +52,22 @@ export interface RecoveryPlan extends Account {
 }
 
 /** A state that a base was advanced to. */
-export interface Attempt extends Advanced {
+export interface Attempt extends Replayed {
   salvaged?: Salvaged;
 }
 
-type Planning = Survivors &
-  Omit<AdvanceJob, 'goal'> & { candidates: BaseCandidate[]; inputLosses: readonly Loss[] };
+type Planning = ReadableInputs &
+  Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[]; inputLosses: readonly Loss[] };
 
 const EVERYTHING: Goal = { revision: Infinity, index: Infinity };
 
 /** Throws `recover.nothing` if no state can be built, and `agreement.cluster` for the files of different clusters. */
 export async function planRecovery(
-  remains: Remains,
+  recoveryInputs: RecoveryInputs,
   options: RecoveryOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
-  const planning = startPlanning(remains, options, pacer);
+  const planning = startPlanning(recoveryInputs, options, pacer);
   let { goal, message } = await findGoal(options.until, planning);
   let attempt = await bestAttempt(goal, planning);
   if (await hasRejectedTxns(attempt, planning)) {
@@ -75,7 +75,7 @@ export async function planRecovery(
     ({ goal, message } = await findGoal(options.until, planning));
     attempt = await bestAttempt(goal, planning);
   }
-  const account = await accountFor(attempt, { ...planning, remains });
+  const account = await accountFor(attempt, { ...planning, recoveryInputs });
   if (options.until && !attempt.isAtGoal && account.losses.length === 0) {
     const last = 'index' in options.until ? `entry ${attempt.point?.index}` : `revision ${attempt.revision}`;
     throw new ToolError('mvcc.future', `${message} is in the future: the inputs end at ${last}`);
@@ -93,7 +93,10 @@ export async function planRecovery(
   };
 }
 
-/** Marks a result from which later records were dropped. It keeps their consistent index, so no WAL may be applied to it. */
+/**
+ * Marks a result from which later records were dropped. It keeps their consistent index, so no WAL may be applied to
+ * it.
+ */
 function markOrigin({ base, rows, revision }: Attempt, until: string): void {
   const schema = decodeSchema(schemaRows(rows), { file: base.path, report() {} });
   const changes = [...(originOf(schema, base.revision)?.changes ?? []), `stopped at ${until}`];
@@ -105,11 +108,11 @@ function markOrigin({ base, rows, revision }: Attempt, until: string): void {
 }
 
 function startPlanning(
-  { databases: found, wals, warnings, losses: inputLosses }: Remains,
+  { databases: found, wals, warnings, losses: inputLosses }: RecoveryInputs,
   options: RecoveryOptions,
   pacer: Pacer,
 ): Planning {
-  const treeOf = ({ live, older }: SurvivingDatabase): SurvivingDatabase['live'] => live ?? older;
+  const treeOf = ({ live, older }: InputDatabase): InputDatabase['live'] => live ?? older;
   const databases = [
     ...found.filter(treeOf).sort((a, b) => byRecency(treeOf(a)!, treeOf(b)!)),
     ...found.filter((database) => !treeOf(database)),
@@ -130,9 +133,9 @@ function startPlanning(
   if (foreign) warnings.push(`${foreign.message}; the result can mix the data of two clusters`);
   const applied = trees.map((tree) => ({ index: tree!.index!, term: tree!.schema.term }));
   const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
-  const survivors = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
+  const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepsTail = false } = options;
-  return { ...survivors, candidates: listCandidates(survivors), targetVersion, keepsTail, inputLosses };
+  return { ...readable, candidates: listCandidates(readable), targetVersion, keepsTail, inputLosses };
 }
 
 /** Finds a deletion or a time in the newest state, or else in the history that the WAL adds to an older state. */
@@ -152,7 +155,7 @@ async function findGoal(
     async () => {
       for (const candidate of oldestFirst) {
         const base = await candidate.open();
-        if (base) return await advance(base, job);
+        if (base) return await replayTo(base, job);
       }
       return undefined;
     },
@@ -197,16 +200,16 @@ async function bestAttempt(goal: Goal, planning: Planning): Promise<Attempt> {
 }
 
 /** Advances the newest undamaged base that is not past the goal. Tries more bases only if they may get further. */
-async function fromUndamaged(job: Planning & AdvanceJob): Promise<Attempt | undefined> {
+async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undefined> {
   const { goal, wal, candidates } = job;
   const later = candidates.filter((candidate) => isPastGoal(candidate, goal));
-  let best: Advanced | undefined;
+  let best: Replayed | undefined;
   for (const candidate of [...candidates.filter((one) => !later.includes(one)), ...later.reverse()]) {
     const isLater = later.includes(candidate);
     if (best && !isLater && !(isDetached(best, wal) && wal.continues(candidate.point))) continue;
     if (goal.revision < candidate.compactRevision) continue;
     const base = await candidate.open();
-    const attempt = base && (await advance(base, job));
+    const attempt = base && (await replayTo(base, job));
     if (attempt?.isAtGoal) return attempt;
     if (attempt && attempt.revision > (best?.revision ?? 0)) best = attempt;
   }
@@ -214,18 +217,18 @@ async function fromUndamaged(job: Planning & AdvanceJob): Promise<Attempt | unde
 }
 
 /** Returns whether a state does not lie on the WAL. Its consistent index may be damaged. */
-function isDetached({ point }: Advanced, wal: MergedWal): boolean {
+function isDetached({ point }: Replayed, wal: MergedWal): boolean {
   return point === undefined || wal.termAt(point.index) === undefined || wal.contradicts(point);
 }
 
 async function fromSalvage(
   exact: Attempt | undefined,
-  job: Planning & AdvanceJob,
+  job: Planning & ReplayJob,
 ): Promise<Attempt | undefined> {
   const { databases, wals, wal, goal, pacer } = job;
   for (const database of databases) await database.check(pacer);
   const isReplayed = exact?.replay !== undefined && exact.base.losses.length === 0;
-  const whole = isReplayed ? await advance(exact.base, { ...job, keepsHistory: true }) : undefined;
+  const whole = isReplayed ? await replayTo(exact.base, { ...job, keepsHistory: true }) : undefined;
   const replayed = whole && {
     rows: addedRecords(whole),
     range: { first: whole.base.revision + 1, last: whole.revision },
@@ -240,7 +243,7 @@ async function fromSalvage(
   const { index, revision, keys } = salvaged;
   const point = index === undefined ? undefined : { index, term: salvaged.term ?? wal.termAt(index) };
   const base: RecoveryBase = { ...salvaged, kind: 'salvaged records', path: databases[0]!.name, point };
-  const attempt = await advance(base, job, { keys, revision });
+  const attempt = await replayTo(base, job, { keys, revision });
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
 }
 

@@ -23,7 +23,7 @@ export interface Goal {
   index: number;
 }
 
-export interface AdvanceJob {
+export interface ReplayJob {
   wal: MergedWal;
   goal: Goal;
   /** The etcd version of the data, and the version whose rules apply the WAL. */
@@ -37,7 +37,7 @@ export interface AdvanceJob {
   pacer: Pacer;
 }
 
-export interface Advanced {
+export interface Replayed {
   base: RecoveryBase;
   rows: Overlay;
   revision: number;
@@ -60,11 +60,11 @@ export function isPastGoal(
 }
 
 /** Returns undefined if the base is past the goal, and a compaction has removed the history back to it. */
-export async function advance(
+export async function replayTo(
   base: RecoveryBase,
-  job: AdvanceJob,
+  job: ReplayJob,
   indexed?: IndexedRecords,
-): Promise<Advanced | undefined> {
+): Promise<Replayed | undefined> {
   if (isPastGoal(base, job.goal)) return await rollBack(base, job);
   const { wal, goal, version, targetVersion, keepsTail, keepsHistory, pacer } = job;
   const rows = new Overlay(base.rows);
@@ -98,7 +98,7 @@ export async function advance(
 }
 
 /** Drops the records after the goal. The other buckets have no history, so they stay as they are. */
-async function rollBack(base: RecoveryBase, { wal, goal, pacer }: AdvanceJob): Promise<Advanced | undefined> {
+async function rollBack(base: RecoveryBase, { wal, goal, pacer }: ReplayJob): Promise<Replayed | undefined> {
   const index = base.point?.index;
   const entries = (): Iterable<WalEntry> => wal.entriesIn(0, index ?? wal.lastIndex);
   const subject = { ...base, index, entries, isFromStart: wal.isFromStart, pacer };
@@ -114,7 +114,7 @@ async function rollBack(base: RecoveryBase, { wal, goal, pacer }: AdvanceJob): P
 }
 
 /** Yields the records that the WAL has added to the base. */
-export function* addedRecords({ base, rows }: Advanced): Generator<Pair> {
+export function* addedRecords({ base, rows }: Replayed): Generator<Pair> {
   const first = latin1(encodeRevision(base.revision + 1, 0));
   for (const [name, value] of rows.edits().get('key')?.rows ?? [])
     if (value && name >= first) yield { key: fromLatin1(name), value };

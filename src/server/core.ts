@@ -5,7 +5,7 @@ import type { ConfChange } from '../format/proto/raftpb.ts';
 import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import type { Applier, Outcome } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
-import type { KeyValues } from '../store/mvcc/key-values.ts';
+import type { MvccStore } from '../store/mvcc/store.ts';
 import type { ServerLog } from './log.ts';
 import { rpcErrorOf } from './rpc-errors.ts';
 
@@ -34,7 +34,7 @@ export function accepted(applied: Applied): Applied {
 
 export interface Core {
   readonly applier: Applier;
-  readonly keys: KeyValues;
+  readonly keys: MvccStore;
   readonly backend: DurableBackend;
   readonly identity: Identity;
   readonly term: number;

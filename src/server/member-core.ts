@@ -10,7 +10,7 @@ import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import { zerosOf } from '../member/snap-file.ts';
 import type { Applier, CommittedEntry } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
-import type { KeyValues } from '../store/mvcc/key-values.ts';
+import type { MvccStore } from '../store/mvcc/store.ts';
 import { BatchCommitter } from './commits.ts';
 import { Compactions } from './compactions.ts';
 import { accepted, type Applied, type Core, type Identity } from './core.ts';
@@ -42,7 +42,7 @@ export interface MemberCoreOptions {
 
 export class MemberCore implements Core {
   readonly applier: Applier;
-  readonly keys: KeyValues;
+  readonly keys: MvccStore;
   readonly backend: DurableBackend;
   readonly identity: Identity;
   readonly term: number;

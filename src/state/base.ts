@@ -18,7 +18,7 @@ import { parseSnapName } from '../format/snap/file.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
-import type { Input } from '../member/paths.ts';
+import type { InputPaths } from '../member/paths.ts';
 import { assertContinues } from '../member/replay.ts';
 import { receivedName } from '../member/start.ts';
 import { readUsableWal, type UsableWal } from '../member/wal-reading.ts';
@@ -64,7 +64,7 @@ type Choice = Pick<Base, 'kind' | 'database' | 'schema' | 'warnings'>;
  * Opens the base of a directory; the caller closes it. Throws `CorruptError` if no candidate qualifies, and
  * `RefusedError` if the WAL belongs to another cluster or begins too late.
  */
-export async function openBase(input: Input, options: BaseOptions): Promise<Base> {
+export async function openBase(input: InputPaths, options: BaseOptions): Promise<Base> {
   const fingerprint = fingerprintOf(input);
   const files: Database[] = [];
   const open = (path: string): Database => {

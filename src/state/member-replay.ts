@@ -3,7 +3,7 @@ import { plural } from '../bytes/text/humanize.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { countWrites } from '../check/agreement/writes.ts';
 import { dataVersionOf } from '../member/data-version.ts';
-import { type Replay, replayLog } from '../member/replay.ts';
+import { type Replay, replayWal } from '../member/replay.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
@@ -21,7 +21,10 @@ export interface MemberReplay extends Replay {
 interface MemberReplayOptions {
   /** The etcd version that will run on the result. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
-  /** Also applies the entries that are not known to be committed. After a kill, the last acknowledged write is among them. */
+  /**
+   * Also applies the entries that are not known to be committed. After a kill, the last acknowledged write is among
+   * them.
+   */
   keepsTail?: boolean | undefined;
   /** The view through which the base is read. Defaults to a strict one. */
   view?: BackendView;
@@ -46,7 +49,7 @@ export async function replayMember(
   const dataVersion = dataVersionOf(schema, wal);
   const version = targetVersion ?? dataVersion;
   const rows = new Overlay(view);
-  const replay = await replayLog(rows, wal, { version, hasTerm: dataVersion !== '3.4', commit, pacer });
+  const replay = await replayWal(rows, wal, { version, hasTerm: dataVersion !== '3.4', commit, pacer });
   const warnings = [...base.warnings, ...describeAmbiguous(replay, version)];
   if (kind !== 'database' && replay.from < wal.lastForcedIndex)
     warnings.push(

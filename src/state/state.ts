@@ -12,9 +12,9 @@ import { checkSize } from '../check/database.ts';
 import { CorruptError, type Finding, type FindingSink, findingOf, ToolError } from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { openStillCopy } from '../input/consistent-copy.ts';
+import { openConsistentCopy } from '../input/consistent-copy.ts';
 import { openInput, type OpenedInput } from '../input/input.ts';
-import { type Input, recognise } from '../member/paths.ts';
+import { type InputPaths, recognise } from '../member/paths.ts';
 import type { Context } from '../ops/context.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { assertUnchanged, type Database, openDatabase, startDigest } from '../store/database.ts';
@@ -50,7 +50,7 @@ export type StoredAt = Pick<KeyEntry, 'modRevision' | 'sub' | 'valueAt' | 'value
 
 export class State {
   readonly path: string;
-  readonly input: Input;
+  readonly input: InputPaths;
   /** Display name of the database, for findings that do not pass through {@link report}. */
   readonly databaseName: string;
   readonly database: Database<Source>;
@@ -108,7 +108,10 @@ export class State {
     }
   }
 
-  /** Throws `CorruptError` if a backup is cut off, or its SHA-256 does not match. No other check detects a changed value. */
+  /**
+   * Throws `CorruptError` if a backup is cut off, or its SHA-256 does not match. No other check detects a changed
+   * value.
+   */
   async assertDigest(): Promise<void> {
     const { source, contentSize: databaseSize, trailer } = this.database;
     checkSize(this.database, throwDamage);
@@ -138,11 +141,11 @@ export async function readOpenedState<T>(
   read: (state: State) => Promise<T>,
 ): Promise<T> {
   const { damage, context } = input;
-  const report = input.showing(options.report);
+  const report = input.withDisplayPathsFor(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
   const path = isWalIgnored ? input.shown(files.database) : input.name;
   const isLive = input.isLocked();
-  const copy = isLive ? await openStillCopy(files.database, context) : undefined;
+  const copy = isLive ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
   const base = files.walDir !== undefined && !isLive ? await tryBase(input, findings) : undefined;
@@ -257,7 +260,7 @@ async function openState(
     (await (
       await import('./until.ts')
     ).resolveInMember(until, { rows: stored, revision: current, compactRevision, pacer }, base?.wal));
-  if (point && !('revision' in until)) context.tell?.(`reading at ${point.message}`);
+  if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`);
   const revision = point?.revision ?? asked;
   assertHeldRevision(revision, { current, compactRevision, flag: until ? '--until' : '--rev' });
   const isPast = revision !== 0 && revision < current;

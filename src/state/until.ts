@@ -7,8 +7,8 @@ import type { BackendView } from '../store/backend/backend.ts';
 import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
 import { bracketTime, type DatedRevision } from './kube-clock.ts';
-import { canFollow, findPins, type Pin } from './rebuild/anchors.ts';
-import { retrace } from './rebuild/records.ts';
+import { canFollow, findAnchors, type Anchor } from './rebuild/anchors.ts';
+import { rebuildRecords } from './rebuild/records.ts';
 
 /** A point in the history: a revision, a WAL entry, the moment before a key was deleted, or a time. */
 export type Until = { revision: number } | { index: number } | { deletedKey: string } | { timeMs: number };
@@ -81,19 +81,19 @@ async function revisionAtIndex(wanted: number, subject: UntilSubject): Promise<n
       `entry ${wanted} is in the future: the last one is ${index}`,
       `--until index:${index} or lower`,
     );
-  const start: Pin[] = subject.isFromStart ? [{ index: 0, revision: 1 }] : [];
-  const end: Pin[] = index === undefined ? [] : [{ index, revision }];
-  const found = (await findPins(rows, entries(), pacer)).filter((pin) =>
-    end.every((last) => canFollow(pin, last)),
+  const start: Anchor[] = subject.isFromStart ? [{ index: 0, revision: 1 }] : [];
+  const end: Anchor[] = index === undefined ? [] : [{ index, revision }];
+  const found = (await findAnchors(rows, entries(), pacer)).filter((anchor) =>
+    end.every((last) => canFollow(anchor, last)),
   );
-  const pins = [...start, ...found, ...end];
-  const isWanted = (pin: Pin): boolean => pin.index === wanted;
-  const pinned = pins.find(isWanted);
+  const anchors = [...start, ...found, ...end];
+  const isWanted = (anchor: Anchor): boolean => anchor.index === wanted;
+  const pinned = anchors.find(isWanted);
   if (pinned) return pinned.revision;
-  for await (const { steps } of retrace({
+  for await (const { steps } of rebuildRecords({
     rows,
     entries,
-    pins,
+    anchors,
     compactRevision,
     hasCompactedHoles: false,
     pacer,

@@ -10,7 +10,7 @@ import { Applier } from '../../src/store/apply/applier.ts';
 import { answerRange } from '../../src/store/apply/range.ts';
 import type { Backend, Pair } from '../../src/store/backend/backend.ts';
 import { encodeKeyValue } from '../../src/store/mvcc/key-value.ts';
-import { KeyValues, rangeOf } from '../../src/store/mvcc/key-values.ts';
+import { MvccStore, rangeOf } from '../../src/store/mvcc/store.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 
 const VALUE_SIZE = 1500;
@@ -111,7 +111,7 @@ async function build(): Promise<void> {
   const scanMs = cpuMs() - scanBegan;
   for (let i = 0; i < 3; i++) {
     const began = cpuMs();
-    const keys = await KeyValues.open(backend, new Pacer());
+    const keys = await MvccStore.open(backend, new Pacer());
     const ms = cpuMs() - began;
     const rate = records.sizeBytes / ms / 1e6;
     const sortBegan = cpuMs();
@@ -142,7 +142,7 @@ async function sizes(): Promise<void> {
   };
   const backend: Backend = { get: () => undefined, put() {}, delete() {}, scan: rows };
   const before = memory();
-  const keys = await KeyValues.open(backend, new Pacer());
+  const keys = await MvccStore.open(backend, new Pacer());
   const built = memory();
   const began = cpuMs();
   keys.sort();
@@ -171,7 +171,7 @@ class ForgetfulBackend extends MemoryBackend {
 }
 
 function putAll(backend: Backend): { applier: Applier; perPut: number } {
-  const applier = new Applier(backend, new KeyValues(backend), { hasTerm: true });
+  const applier = new Applier(backend, new MvccStore(backend), { hasTerm: true });
   const value = Buffer.alloc(256, 7);
   const requests = Array.from({ length: PUT_KEYS }, (_, i) =>
     internalRaftRequest.encode({ put: { key: keyOf(i), value } }),
@@ -200,7 +200,7 @@ function puts(): void {
 
 async function compactions(): Promise<void> {
   const records = new Records(REVISIONS, KEYS);
-  const keys = await KeyValues.open(new MemoryBackend(records), new Pacer());
+  const keys = await MvccStore.open(new MemoryBackend(records), new Pacer());
   keys.sort();
   const compaction = keys.compact(keys.revision);
   let [steps, longest] = [0, 0];

@@ -7,7 +7,9 @@ import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { type RangeRequest, rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import * as fc from '../support/fast-check.ts';
 
-/** Answers `Range` from a list of keys. Its revision advances with each call. The key at index i has revision i % 10. */
+/**
+ * Answers `Range` from a list of keys. Its revision advances with each call. The key at index i has revision i % 10.
+ */
 class Store {
   readonly requests: RangeRequest[] = [];
   /** Sum of the numbers of keys in all requested ranges. */

@@ -7,7 +7,7 @@ import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
 import { EffectiveWal } from '../../src/member/effective-wal.ts';
-import { replayLog } from '../../src/member/replay.ts';
+import { replayWal } from '../../src/member/replay.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 import { indexOf } from '../../src/store/schema/rows.ts';
@@ -39,7 +39,7 @@ describe('replays a WAL with every kind of request as etcd did', () => {
       );
       const from = indexOf(overlay.get('meta', text('consistent_index'))!, 'consistent_index');
       const { segments } = listSegments(join(member, 'wal'));
-      const replay = await replayLog(overlay, await EffectiveWal.scan(segments, { pacer: new Pacer() }), {
+      const replay = await replayWal(overlay, await EffectiveWal.scan(segments, { pacer: new Pacer() }), {
         version,
         hasTerm: true,
         pacer: new Pacer(),

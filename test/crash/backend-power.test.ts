@@ -15,7 +15,7 @@ import { type Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { fullOnly, SEED } from '../support/tier.ts';
 import { type Acknowledged, drive, sameContent } from './backend-run.ts';
-import { describeCall, failureText, type Luck, stateAfterCut } from './power-cut.ts';
+import { describeCall, failureText, type SurvivalRule, stateAfterCut } from './power-cut.ts';
 import { randomSectorLuck } from './sector-cut.ts';
 import { Tally } from './tally.ts';
 import { plantTree, type Tree } from './tree.ts';
@@ -91,7 +91,7 @@ async function problemsOf(
   for (let count = 0; count <= run.calls.length; count++) {
     for (let i = 0; i < perCall; i++) {
       const random = randomFor(SEED, number, count, i);
-      const luck: Luck = randomSectorLuck(random);
+      const luck: SurvivalRule = randomSectorLuck(random);
       const last = run.calls[count - 1];
       try {
         const tree = stateAfterCut(NO_TREE, run.calls.slice(0, count), run.root, luck);

@@ -1,4 +1,7 @@
-/** Checks that every command that writes has a crash case. A command writes if its imports reach `bytes/disk/staging.ts`. */
+/**
+ * Checks that every command that writes has a crash case. A command writes if its imports reach
+ * `bytes/disk/staging.ts`.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

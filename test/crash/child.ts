@@ -11,7 +11,7 @@ import type { Job } from './victim.ts';
 /** `victim.ts`, as `build.mjs` bundles it. */
 const VICTIM = fileURLToPath(new URL('../victim/main.js', import.meta.url));
 
-export interface Ending {
+export interface ExitStatus {
   code: number | null;
   signal: NodeJS.Signals | null;
   stderr: string;
@@ -25,7 +25,7 @@ export interface Victim {
   child: ChildProcess;
   /** Resolves when all modules are loaded and the operation starts. */
   hasBegun: Promise<void>;
-  ending: Promise<Ending>;
+  ending: Promise<ExitStatus>;
 }
 
 export function startVictim(job: Job): Victim {
@@ -57,7 +57,7 @@ export function startVictim(job: Job): Victim {
 export function startProgram(
   args: readonly string[],
   environment: Record<string, string> = {},
-): { child: ChildProcess; ending: Promise<Omit<Ending, 'trace'> & { tookMs: number }> } {
+): { child: ChildProcess; ending: Promise<Omit<ExitStatus, 'trace'> & { tookMs: number }> } {
   const program = existsSync(join(ROOT, 'dist/bundle/main.js')) ? BIN : join(ROOT, 'dist/src/cli/main.js');
   const { ETCDKIT_COMPAT: _, ...inherited } = process.env;
   const env = { ...inherited, ...environment };

@@ -10,7 +10,7 @@ import { ToolError } from '../../src/errors.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { scratch } from '../support/scratch.ts';
 import { CASES_OF_TIER } from './cases.ts';
-import { kindOf, openDescriptors, World } from './judge.ts';
+import { kindOf, openDescriptors, CrashCase } from './judge.ts';
 import { Tally } from './tally.ts';
 
 // With a stopped clock no job yields, so the load cannot decide whether a cancelled job still holds a descriptor.
@@ -34,18 +34,23 @@ function faultsAt({ number: at, operation }: DiskCall): Fault[] {
 }
 
 /** `retried` holds the states from which a second run has already started. */
-async function tryFault(world: World, fault: Fault, call: DiskCall, retried: Set<string>): Promise<void> {
-  const root = world.plant();
-  const disk = faultyDisk(fault, { disk: hastyDisk(), onCall: () => world.assertPresent(root) });
+async function tryFault(
+  crashCase: CrashCase,
+  fault: Fault,
+  call: DiskCall,
+  retried: Set<string>,
+): Promise<void> {
+  const root = crashCase.plant();
+  const disk = faultyDisk(fault, { disk: hastyDisk(), onCall: () => crashCase.assertPresent(root) });
   const descriptors = openDescriptors();
-  const error: unknown = await world.run(root, disk).then(
+  const error: unknown = await crashCase.run(root, disk).then(
     () => undefined,
     (thrown: unknown) => thrown,
   );
   assert.equal(openDescriptors(), descriptors, 'descriptors were left open');
 
-  const { stage, leftovers } = await world.judge(root);
-  const isNew = stage === world.units.length;
+  const { stage, leftovers } = await crashCase.judge(root);
+  const isNew = stage === crashCase.units.length;
   if (error === undefined) assert.ok(isNew, 'success was reported, but nothing changed');
   else {
     assert.ok(error instanceof ToolError, `threw ${inspect(error)}`);
@@ -57,7 +62,7 @@ async function tryFault(world: World, fault: Fault, call: DiskCall, retried: Set
     );
   }
   if (fault.kind !== 'go dead') {
-    assert.ok(stage === 0 || isNew, `was left half-way, ${stage} of ${world.units.length}`);
+    assert.ok(stage === 0 || isNew, `was left half-way, ${stage} of ${crashCase.units.length}`);
     // A file may remain only if its removal failed.
     const isExcused = call.operation === 'remove' && fault.kind === 'fail once';
     if (!isExcused) assert.deepEqual(leftovers, []);
@@ -65,7 +70,7 @@ async function tryFault(world: World, fault: Fault, call: DiskCall, retried: Set
   const state = [stage, ...leftovers.map(kindOf).toSorted()].join('\n');
   if (!retried.has(state)) {
     retried.add(state);
-    await world.runAgain(root, { stage, leftovers });
+    await crashCase.runAgain(root, { stage, leftovers });
   }
   const column = error === undefined ? 'new, no error' : isNew ? 'new' : stage === 0 ? 'old' : 'between';
   tally.add(`${fault.kind}: ${call.operation}`, column);
@@ -76,13 +81,13 @@ describe('a file operation fails', () => {
   after(() => tally.print());
   for (const of of CASES_OF_TIER) {
     test(of.name, async (t) => {
-      const world = await World.of(scratch(t), of);
+      const crashCase = await CrashCase.of(scratch(t), of);
       const problems: string[] = [];
       const retried = new Set<string>();
-      for (const call of world.calls) {
+      for (const call of crashCase.calls) {
         for (const fault of faultsAt(call)) {
           try {
-            await tryFault(world, fault, call, retried);
+            await tryFault(crashCase, fault, call, retried);
           } catch (error) {
             problems.push(
               `${JSON.stringify(fault)} ${call.operation} ${call.path}: ${(error as Error).message}`,

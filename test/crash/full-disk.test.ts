@@ -15,10 +15,10 @@ const FAILED = 1;
 interface FullCase {
   name: string;
   /** World to create on or next to the small disk. */
-  world: 'defrag' | 'restore' | 'migrate';
+  crashCase: 'defrag' | 'restore' | 'migrate';
   isInside: boolean;
   sizeBytes: number;
-  args: (paths: { world: string; disk: string }) => string[];
+  args: (paths: { crashCase: string; disk: string }) => string[];
   message: RegExp;
 }
 
@@ -28,21 +28,21 @@ const CLUSTER = 'm1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.
 const FULL_CASES: FullCase[] = [
   {
     name: 'restore onto a mount point',
-    world: 'restore',
+    crashCase: 'restore',
     isInside: false,
     sizeBytes: 16 * MB,
-    args: ({ world, disk }) => ['snapshot', 'restore', join(world, 'backup.db'), '--data-dir', disk],
+    args: ({ crashCase, disk }) => ['snapshot', 'restore', join(crashCase, 'backup.db'), '--data-dir', disk],
     message: NO_SPACE,
   },
   {
     name: 'restore into a new directory',
-    world: 'restore',
+    crashCase: 'restore',
     isInside: false,
     sizeBytes: 16 * MB,
-    args: ({ world, disk }) => [
+    args: ({ crashCase, disk }) => [
       'snapshot',
       'restore',
-      join(world, 'backup.db'),
+      join(crashCase, 'backup.db'),
       '--data-dir',
       join(disk, 'a/data'),
       '--preserve-layout',
@@ -51,13 +51,13 @@ const FULL_CASES: FullCase[] = [
   },
   {
     name: 'restore of all members, with room for one',
-    world: 'restore',
+    crashCase: 'restore',
     isInside: false,
     sizeBytes: 48 * MB,
-    args: ({ world, disk }) => [
+    args: ({ crashCase, disk }) => [
       'snapshot',
       'restore',
-      join(world, 'backup.db'),
+      join(crashCase, 'backup.db'),
       '--all-members',
       join(disk, 'out'),
       '--initial-cluster',
@@ -67,29 +67,29 @@ const FULL_CASES: FullCase[] = [
   },
   {
     name: 'defrag to a new file',
-    world: 'restore',
+    crashCase: 'restore',
     isInside: false,
     sizeBytes: 16 * MB,
-    args: ({ world, disk }) => ['defrag', join(world, 'backup.db'), '-o', join(disk, 'out.db')],
+    args: ({ crashCase, disk }) => ['defrag', join(crashCase, 'backup.db'), '-o', join(disk, 'out.db')],
     message: NO_SPACE,
   },
   {
     name: 'defrag of a data directory',
-    world: 'defrag',
+    crashCase: 'defrag',
     isInside: true,
     sizeBytes: 48 * MB,
-    args: ({ world }) => ['defrag', '--data-dir', join(world, 'data')],
+    args: ({ crashCase }) => ['defrag', '--data-dir', join(crashCase, 'data')],
     message: NO_SPACE,
   },
   {
     name: 'migrate',
-    world: 'migrate',
+    crashCase: 'migrate',
     isInside: true,
     sizeBytes: 48 * MB,
-    args: ({ world }) => [
+    args: ({ crashCase }) => [
       'migrate',
       '--data-dir',
-      join(world, 'data'),
+      join(crashCase, 'data'),
       '--target-version',
       '3.6',
       '--fix-cluster-version',
@@ -125,21 +125,21 @@ async function withSmallDisk(
   }
 }
 
-function treeOf(world: FullCase['world']): Promise<Tree> | Tree {
-  return LARGE_CASES.find(({ name }) => name.startsWith(world))!.before();
+function treeOf(crashCase: FullCase['crashCase']): Promise<Tree> | Tree {
+  return LARGE_CASES.find(({ name }) => name.startsWith(crashCase))!.before();
 }
 
 describe('the disk fills up during an operation', () => {
-  for (const { name, world: kind, isInside, sizeBytes, args, message } of FULL_CASES) {
+  for (const { name, crashCase: kind, isInside, sizeBytes, args, message } of FULL_CASES) {
     test(name, (t) =>
       withSmallDisk(t, sizeBytes, async (disk) => {
-        const world = isInside ? join(disk, 'world') : join(scratch(t), 'world');
-        plantTree(world, await treeOf(kind));
-        const before = [readTree(world), readTree(disk)] as const;
-        const { code, stderr } = await startProgram(args({ world, disk })).ending;
+        const crashCase = isInside ? join(disk, 'crashCase') : join(scratch(t), 'crashCase');
+        plantTree(crashCase, await treeOf(kind));
+        const before = [readTree(crashCase), readTree(disk)] as const;
+        const { code, stderr } = await startProgram(args({ crashCase, disk })).ending;
         assert.equal(code, FAILED, stderr);
         assert.match(stderr, message);
-        assert.deepEqual(differences(readTree(world), before[0]), []);
+        assert.deepEqual(differences(readTree(crashCase), before[0]), []);
         assert.deepEqual(differences(readTree(disk), before[1]), []);
       }),
     );

@@ -9,7 +9,7 @@ import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
 import { CASES } from './cases.ts';
 import { startProgram } from './child.ts';
-import { World } from './judge.ts';
+import { CrashCase } from './judge.ts';
 import { LARGE_CASES } from './large.ts';
 import { Tally } from './tally.ts';
 
@@ -27,18 +27,18 @@ interface Interrupted {
 }
 
 /** Returns the duration of an uninterrupted run in milliseconds. */
-async function measure(world: World): Promise<number> {
-  const root = world.plant();
-  const { code, stderr, tookMs } = await startProgram(world.case.args!(root)).ending;
+async function measure(crashCase: CrashCase): Promise<number> {
+  const root = crashCase.plant();
+  const { code, stderr, tookMs } = await startProgram(crashCase.case.args!(root)).ending;
   assert.equal(code, 0, stderr);
-  assert.equal((await world.judge(root)).stage, world.units.length);
+  assert.equal((await crashCase.judge(root)).stage, crashCase.units.length);
   rmSync(root, { recursive: true });
   return tookMs;
 }
 
-async function interrupt(world: World, delayMs: number): Promise<Interrupted> {
-  const root = world.plant();
-  const { child, ending } = startProgram(world.case.args!(root));
+async function interrupt(crashCase: CrashCase, delayMs: number): Promise<Interrupted> {
+  const root = crashCase.plant();
+  const { child, ending } = startProgram(crashCase.case.args!(root));
   await Promise.race([ending, sleep(delayMs)]);
   try {
     process.kill(-child.pid!, 'SIGINT');
@@ -50,7 +50,7 @@ async function interrupt(world: World, delayMs: number): Promise<Interrupted> {
     );
   }
   const { code, signal, stderr, tookMs } = await ending;
-  const { stage, leftovers } = await world.judge(root);
+  const { stage, leftovers } = await crashCase.judge(root);
   const state = stage === 0 ? 'old' : 'new';
   assert.deepEqual(leftovers, []);
   rmSync(root, { recursive: true });
@@ -58,17 +58,17 @@ async function interrupt(world: World, delayMs: number): Promise<Interrupted> {
   if (signal === 'SIGINT') {
     // Node stops handling signals while it exits.
     assert.ok(
-      stage === 0 || stage === world.units.length,
-      `was left half-way, ${stage} of ${world.units.length}`,
+      stage === 0 || stage === crashCase.units.length,
+      `was left half-way, ${stage} of ${crashCase.units.length}`,
     );
     const ending = stage === 0 ? 'before it listened' : 'exit 0';
-    endings.add(`${world.case.name}: ${stage === 0 ? ending : 'at its exit'}`, state);
+    endings.add(`${crashCase.case.name}: ${stage === 0 ? ending : 'at its exit'}`, state);
     return { ending, tookMs };
   }
   assert.ok(code === 0 || code === INTERRUPTED, `exit code ${code}: ${stderr}`);
-  assert.equal(stage, code === 0 ? world.units.length : 0, `exit code ${code}`);
+  assert.equal(stage, code === 0 ? crashCase.units.length : 0, `exit code ${code}`);
   if (code === INTERRUPTED) assert.match(stderr, /^Error: .*interrupted/m);
-  endings.add(`${world.case.name}: exit ${code}`, state);
+  endings.add(`${crashCase.case.name}: exit ${code}`, state);
   return { ending: code === 0 ? 'exit 0' : 'exit 130', tookMs };
 }
 
@@ -83,24 +83,24 @@ test('Ctrl-C that also reaches flock(1)', async (t) => {
   const folder = scratch(t);
   writeFileSync(join(folder, 'flock'), INTERRUPTED_FLOCK, { mode: 0o755 });
   const of = CASES.find(({ args }) => args)!;
-  const world = await World.of(join(folder, 'worlds'), of);
-  const root = world.plant();
+  const crashCase = await CrashCase.of(join(folder, 'worlds'), of);
+  const root = crashCase.plant();
   const { code, stderr } = await startProgram(of.args!(root), { PATH: `${folder}:${process.env['PATH']}` })
     .ending;
   assert.equal(code, INTERRUPTED, stderr);
-  assert.deepEqual(await world.judge(root), { stage: 0, leftovers: [] });
+  assert.deepEqual(await crashCase.judge(root), { stage: 0, leftovers: [] });
 });
 
 describe('Ctrl-C', () => {
   after(() => endings.print());
   for (const [number, of] of LARGE_CASES.entries()) {
     test(of.name, async (t) => {
-      const world = await World.of(scratch(t), of);
-      let shortestMs = Math.min(await measure(world), await measure(world));
+      const crashCase = await CrashCase.of(scratch(t), of);
+      let shortestMs = Math.min(await measure(crashCase), await measure(crashCase));
       const counts = { 'exit 130': 0, 'exit 0': 0, 'before it listened': 0 };
       for (let i = 0; i < INTERRUPT_COUNT / LARGE_CASES.length; i++) {
         const share = EARLIEST + ((LATEST - EARLIEST) * randomFor(SEED, number, i).below(1e6)) / 1e6;
-        const { ending, tookMs } = await interrupt(world, share * shortestMs);
+        const { ending, tookMs } = await interrupt(crashCase, share * shortestMs);
         counts[ending]++;
         if (ending === 'exit 0') shortestMs = Math.min(shortestMs, tookMs);
       }

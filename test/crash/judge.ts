@@ -32,7 +32,7 @@ export interface Judgement {
 }
 
 /** One case with its old state, its new state, and the operations between them. */
-export class World {
+export class CrashCase {
   readonly case: Case;
   readonly before: Tree;
   readonly after: Tree;
@@ -48,7 +48,7 @@ export class World {
   private constructor(
     scratch: string,
     of: Case,
-    states: Pick<World, 'before' | 'after' | 'calls' | 'units'>,
+    states: Pick<CrashCase, 'before' | 'after' | 'calls' | 'units'>,
   ) {
     this.#scratch = scratch;
     this.case = of;
@@ -59,7 +59,7 @@ export class World {
   }
 
   /** Runs the operation once without faults and records its result. */
-  static async of(scratch: string, of: Case): Promise<World> {
+  static async of(scratch: string, of: Case): Promise<CrashCase> {
     const before = await of.before();
     const root = plant(scratch, before);
     const calls: DiskCall[] = [];
@@ -71,12 +71,12 @@ export class World {
       ({ operation, to }) => operation === 'rename' || (operation === 'link' && isFinal(to!)),
     );
     const units = placings.map(({ to }) => relative(root, to!));
-    const world = new World(scratch, of, { before, after, calls, units });
-    assert.ok(world.units.length > 0, 'the operation changes something');
-    const judgement = await world.judge(root);
-    assert.deepEqual(judgement, { stage: world.units.length, leftovers: [] });
+    const crashCase = new CrashCase(scratch, of, { before, after, calls, units });
+    assert.ok(crashCase.units.length > 0, 'the operation changes something');
+    const judgement = await crashCase.judge(root);
+    assert.deepEqual(judgement, { stage: crashCase.units.length, leftovers: [] });
     rmSync(root, { recursive: true });
-    return world;
+    return crashCase;
   }
 
   /** Creates a fresh copy of the old state and returns its root. */

@@ -6,7 +6,7 @@ import { type DiskCall, type Fault } from '../support/faulty-disk.ts';
 import { scratch } from '../support/scratch.ts';
 import { CASES } from './cases.ts';
 import { inParallel, startVictim } from './child.ts';
-import { kindOf, World } from './judge.ts';
+import { kindOf, CrashCase } from './judge.ts';
 import { Tally } from './tally.ts';
 
 const tally = new Tally('kills, by the operation that was to come', ['old', 'between', 'new']);
@@ -34,17 +34,17 @@ function faultsAt(calls: readonly DiskCall[]): Array<{ fault: Fault; call: DiskC
   });
 }
 
-async function kill(world: World, fault: Fault, call: DiskCall): Promise<void> {
-  const root = world.plant();
-  const { ending } = startVictim({ case: world.case.name, root, fault });
+async function kill(crashCase: CrashCase, fault: Fault, call: DiskCall): Promise<void> {
+  const root = crashCase.plant();
+  const { ending } = startVictim({ case: crashCase.case.name, root, fault });
   const { signal, stderr } = await ending;
   assert.equal(signal, 'SIGKILL', `was not killed: ${stderr}`);
-  const judgement = await world.judge(root);
-  await world.runAgain(root, judgement);
+  const judgement = await crashCase.judge(root);
+  await crashCase.runAgain(root, judgement);
 
   const { stage } = judgement;
   const row = `${call.operation}${'isHalf' in fault ? ', half done' : ''}`;
-  tally.add(row, stage === 0 ? 'old' : stage === world.units.length ? 'new' : 'between');
+  tally.add(row, stage === 0 ? 'old' : stage === crashCase.units.length ? 'new' : 'between');
   for (const leftover of judgement.leftovers) leftovers.add(kindOf(leftover), 'times');
   rmSync(root, { recursive: true });
 }
@@ -56,11 +56,11 @@ describe('the process is killed', () => {
   });
   for (const of of CASES.filter(({ isVariant }) => !isVariant)) {
     test(of.name, async (t) => {
-      const world = await World.of(scratch(t), of);
+      const crashCase = await CrashCase.of(scratch(t), of);
       const problems: string[] = [];
-      await inParallel(faultsAt(world.calls), async ({ fault, call }) => {
+      await inParallel(faultsAt(crashCase.calls), async ({ fault, call }) => {
         try {
-          await kill(world, fault, call);
+          await kill(crashCase, fault, call);
         } catch (error) {
           problems.push(
             `${JSON.stringify(fault)} ${call.operation} ${call.path}: ${(error as Error).message}`,

@@ -20,7 +20,7 @@ import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
 import { sameContent } from './backend-run.ts';
-import { EXTREMES, type Luck, randomLuck, stateAfterCut } from './power-cut.ts';
+import { EXTREMES, type SurvivalRule, randomSurvival, stateAfterCut } from './power-cut.ts';
 import { plantTree, readTree, type Tree } from './tree.ts';
 
 const RANDOM_CUTS = 3;
@@ -43,7 +43,7 @@ const RUNS: ReadonlyArray<[name: string, run: Run]> = [
 ];
 
 /** Returns a 3.5 member with a LevelDB database. */
-async function world(folder: string): Promise<Tree> {
+async function crashCase(folder: string): Promise<Tree> {
   const root = join(folder, 'first');
   const disk = hastyDisk();
   const path = copyFixture(join(folder, 'bolt'), '3.5');
@@ -72,7 +72,7 @@ describe('rewriting a LevelDB', () => {
   for (const [name, run] of RUNS) {
     test(`${name}: survives a fault or power failure at any file operation`, async (t) => {
       const folder = scratch(t);
-      const before = await world(folder);
+      const before = await crashCase(folder);
       const root = join(folder, 'root');
       const plant = (tree: Tree): void => {
         rmSync(root, { recursive: true, force: true });
@@ -116,7 +116,7 @@ describe('rewriting a LevelDB', () => {
   }
 });
 
-function* lucks(count: number): Generator<Luck> {
+function* lucks(count: number): Generator<SurvivalRule> {
   for (const [, luck] of EXTREMES) yield luck;
-  for (let i = 0; i < RANDOM_CUTS; i++) yield randomLuck(randomFor(SEED, count, i));
+  for (let i = 0; i < RANDOM_CUTS; i++) yield randomSurvival(randomFor(SEED, count, i));
 }

@@ -11,7 +11,7 @@ import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
 import { startVictim } from './child.ts';
-import { kindOf, World } from './judge.ts';
+import { kindOf, CrashCase } from './judge.ts';
 import { LARGE_CASES } from './large.ts';
 import { Tally } from './tally.ts';
 
@@ -66,10 +66,10 @@ class Durations {
   }
 }
 
-async function measure(world: World, durations: Durations): Promise<void> {
+async function measure(crashCase: CrashCase, durations: Durations): Promise<void> {
   for (let i = 0; i < TRIAL_COUNT; i++) {
-    const root = world.plant();
-    const { code, stderr, tookMs } = await startVictim({ case: world.case.name, root }).ending;
+    const root = crashCase.plant();
+    const { code, stderr, tookMs } = await startVictim({ case: crashCase.case.name, root }).ending;
     durations.add(tookMs);
     assert.equal(code, 0, stderr);
     rmSync(root, { recursive: true });
@@ -86,10 +86,15 @@ function phaseOf(trace: readonly string[]): string {
 }
 
 /** Kills one run, and returns the number of times the database was checked. */
-async function kill(world: World, share: number, durations: Durations, isRepeated: boolean): Promise<number> {
-  const root = world.plant();
-  const { child, hasBegun, ending } = startVictim({ case: world.case.name, root });
-  const { swapped } = world.case;
+async function kill(
+  crashCase: CrashCase,
+  share: number,
+  durations: Durations,
+  isRepeated: boolean,
+): Promise<number> {
+  const root = crashCase.plant();
+  const { child, hasBegun, ending } = startVictim({ case: crashCase.case.name, root });
+  const { swapped } = crashCase.case;
   const looking = swapped === undefined ? undefined : watch(join(root, swapped), ending);
   await hasBegun;
   await Promise.race([ending, sleep(share * durations.shortestMs * OVERRUN)]);
@@ -99,12 +104,12 @@ async function kill(world: World, share: number, durations: Durations, isRepeate
   assert.equal(stderr, '');
   const looks = (await looking) ?? 0;
 
-  const judgement = await world.judge(root);
+  const judgement = await crashCase.judge(root);
   const { stage } = judgement;
-  if (isRepeated) await world.runAgain(root, judgement);
+  if (isRepeated) await crashCase.runAgain(root, judgement);
   phases.add(
-    `${world.case.name}: ${phaseOf(trace)}`,
-    stage === 0 ? 'old' : stage === world.units.length ? 'new' : 'between',
+    `${crashCase.case.name}: ${phaseOf(trace)}`,
+    stage === 0 ? 'old' : stage === crashCase.units.length ? 'new' : 'between',
   );
   rmSync(root, { recursive: true });
   return looks;
@@ -114,9 +119,9 @@ describe('a process is killed at a random moment', () => {
   after(() => phases.print());
   for (const [number, of] of LARGE_CASES.entries()) {
     test(of.name, async (t) => {
-      const world = await World.of(scratch(t), of);
+      const crashCase = await CrashCase.of(scratch(t), of);
       const durations = new Durations();
-      await measure(world, durations);
+      await measure(crashCase, durations);
       const moments = Array.from({ length: Math.ceil(KILL_COUNT / LARGE_CASES.length) }, (_, i) => i);
       const problems: string[] = [];
       let looks = 0;
@@ -124,7 +129,7 @@ describe('a process is killed at a random moment', () => {
       for (const i of moments) {
         const share = randomFor(SEED, number, i).below(1e6) / 1e6;
         try {
-          looks += await kill(world, share, durations, i % REPEAT_EVERY === 0);
+          looks += await kill(crashCase, share, durations, i % REPEAT_EVERY === 0);
         } catch (error) {
           problems.push(`ETCDKIT_SEED=${SEED} #${i} after ${share} of the time: ${(error as Error).message}`);
         }

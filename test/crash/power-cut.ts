@@ -27,7 +27,7 @@ import { contentOf, isWithin, type Tree } from './tree.ts';
 export type Fate = 'lost' | 'zeros' | 'half' | 'whole';
 
 /** Decides which unsynced changes survive. */
-export interface Luck {
+export interface SurvivalRule {
   /** Returns how many of a directory's `count` unsynced name changes survive. */
   names(count: number): number;
   write(): Fate;
@@ -38,7 +38,7 @@ export interface Luck {
 }
 
 /** The extreme outcomes. All others lie between them. */
-export const EXTREMES: ReadonlyArray<[name: string, luck: Luck]> = [
+export const EXTREMES: ReadonlyArray<[name: string, luck: SurvivalRule]> = [
   ['all lost', { names: () => 0, write: () => 'lost', attributes: () => false }],
   ['names without data', { names: (count) => count, write: () => 'lost', attributes: () => true }],
   ['zeros for data', { names: (count) => count, write: () => 'zeros', attributes: () => true }],
@@ -49,7 +49,7 @@ export const EXTREMES: ReadonlyArray<[name: string, luck: Luck]> = [
   ],
 ];
 
-export function randomLuck(random: Random): Luck {
+export function randomSurvival(random: Random): SurvivalRule {
   return {
     names: (count) => random.below(count + 1),
     write: () => random.pick(['lost', 'zeros', 'half', 'whole']),
@@ -77,7 +77,12 @@ interface Change {
 }
 
 /** Returns the tree after a power failure. Paths in `calls` are made relative to `root`. */
-export function stateAfterCut(before: Tree, calls: readonly DiskCall[], root: string, luck: Luck): Tree {
+export function stateAfterCut(
+  before: Tree,
+  calls: readonly DiskCall[],
+  root: string,
+  luck: SurvivalRule,
+): Tree {
   const names = new Map<string, Inode>();
   for (const [path, { mode, uid, gid, content }] of before) {
     const file = content && { pieces: [{ at: 0, bytes: content.bytes }] };

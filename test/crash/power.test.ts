@@ -10,8 +10,8 @@ import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
 import { CASES, CASES_OF_TIER } from './cases.ts';
-import { World } from './judge.ts';
-import { describeCall, EXTREMES, type Luck, randomLuck, stateAfterCut } from './power-cut.ts';
+import { CrashCase } from './judge.ts';
+import { describeCall, EXTREMES, type SurvivalRule, randomSurvival, stateAfterCut } from './power-cut.ts';
 import { Tally } from './tally.ts';
 
 const RANDOM_CUTS = 4;
@@ -23,23 +23,23 @@ interface Recorded {
   calls: DiskCall[];
 }
 
-async function record(world: World): Promise<Recorded> {
-  const root = world.plant();
+async function record(crashCase: CrashCase): Promise<Recorded> {
+  const root = crashCase.plant();
   const { disk, calls } = recordingDisk();
-  await world.case.run(root, plainContext({ disk }));
+  await crashCase.case.run(root, plainContext({ disk }));
   return { root, calls };
 }
 
-function* lucks(caseNumber: number, callNumber: number): Generator<[string, Luck]> {
+function* lucks(caseNumber: number, callNumber: number): Generator<[string, SurvivalRule]> {
   yield* EXTREMES;
   for (let i = 0; i < RANDOM_CUTS; i++) {
-    yield [`ETCDKIT_SEED=${SEED} #${i}`, randomLuck(randomFor(SEED, caseNumber, callNumber, i))];
+    yield [`ETCDKIT_SEED=${SEED} #${i}`, randomSurvival(randomFor(SEED, caseNumber, callNumber, i))];
   }
 }
 
 /** Returns the problems in the images of these calls. */
 async function problemsOf(
-  world: World,
+  crashCase: CrashCase,
   { root, calls }: Recorded,
   caseNumber: number,
   isCounted: boolean,
@@ -49,10 +49,10 @@ async function problemsOf(
     const last = calls[count - 1];
     for (const [luckName, luck] of lucks(caseNumber, count)) {
       try {
-        const { stage } = await world.judgeTree(
-          stateAfterCut(world.before, calls.slice(0, count), root, luck),
+        const { stage } = await crashCase.judgeTree(
+          stateAfterCut(crashCase.before, calls.slice(0, count), root, luck),
         );
-        const state = stage === 0 ? 'old' : stage === world.units.length ? 'new' : 'between';
+        const state = stage === 0 ? 'old' : stage === crashCase.units.length ? 'new' : 'between';
         if (count === calls.length) assert.equal(state, 'new', 'success was reported, but it is not durable');
         if (isCounted) tally.add(last?.operation ?? 'none', state);
       } catch (error) {
@@ -69,8 +69,8 @@ describe('a command survives a power failure', () => {
   after(() => tally.print());
   for (const of of CASES_OF_TIER) {
     test(of.name, async (t) => {
-      const world = await World.of(scratch(t), of);
-      const problems = await problemsOf(world, await record(world), CASES.indexOf(of), true);
+      const crashCase = await CrashCase.of(scratch(t), of);
+      const problems = await problemsOf(crashCase, await record(crashCase), CASES.indexOf(of), true);
       assert.equal(problems.join('\n'), '');
     });
   }
@@ -78,11 +78,11 @@ describe('a command survives a power failure', () => {
 
 test('detects a missing sync', async (t) => {
   for (const of of [CASES.find(({ swapped }) => swapped)!, CASES.find(({ inTheWay }) => inTheWay)!]) {
-    const world = await World.of(scratch(t), of);
-    const { root, calls } = await record(world);
+    const crashCase = await CrashCase.of(scratch(t), of);
+    const { root, calls } = await record(crashCase);
     for (const missing of ['sync', 'syncDirectory']) {
       const others = calls.filter(({ operation }) => operation !== missing);
-      const problems = await problemsOf(world, { root, calls: others }, 0, false);
+      const problems = await problemsOf(crashCase, { root, calls: others }, 0, false);
       assert.ok(problems.length > 0, `${of.name} without ${missing}`);
     }
   }

@@ -13,7 +13,7 @@ import { hastyDisk } from '../support/faulty-disk.ts';
 import { rememberingLog } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
 import { CASES } from './cases.ts';
-import { openDescriptors, World } from './judge.ts';
+import { openDescriptors, CrashCase } from './judge.ts';
 import { Tally } from './tally.ts';
 
 const KINDS = ['open', 'read', 'read nothing'] as const;
@@ -102,12 +102,12 @@ async function withReads(fault: Fault, root: string, run: () => Promise<unknown>
   }
 }
 
-async function tryFault(world: World, fault: Fault): Promise<void> {
-  const root = world.plant();
+async function tryFault(crashCase: CrashCase, fault: Fault): Promise<void> {
+  const root = crashCase.plant();
   const descriptors = openDescriptors();
   const { log, said } = rememberingLog();
   const context = plainContext({ disk: hastyDisk(), log });
-  const { error, hitPath } = await withReads(fault, root, () => world.case.run(root, context));
+  const { error, hitPath } = await withReads(fault, root, () => crashCase.case.run(root, context));
   assert.equal(openDescriptors(), descriptors, 'descriptors were left open');
   // Like etcd, we skip a .snap file that does not decode.
   const isPassedOver = error === undefined && fault.kind === 'read nothing' && hitPath!.endsWith('.snap');
@@ -118,11 +118,11 @@ async function tryFault(world: World, fault: Fault): Promise<void> {
     assert.notEqual(error.code, 'unexpected', error.message);
     if (fault.kind !== 'read nothing') assert.match(error.message, /input\/output error/);
   }
-  const { stage, leftovers } = await world.judge(root);
+  const { stage, leftovers } = await crashCase.judge(root);
   assert.deepEqual(leftovers, []);
   assert.ok(
-    stage === 0 || stage === world.units.length,
-    `was left half-way, ${stage} of ${world.units.length}`,
+    stage === 0 || stage === crashCase.units.length,
+    `was left half-way, ${stage} of ${crashCase.units.length}`,
   );
   tally.add(fault.kind, stage === 0 ? 'old' : 'new');
   rmSync(root, { recursive: true });
@@ -132,10 +132,10 @@ describe('a read fails', () => {
   after(() => tally.print());
   for (const of of CASES.filter(({ name }) => TRIED.includes(name))) {
     test(of.name, async (t) => {
-      const world = await World.of(scratch(t), of);
-      const root = world.plant();
+      const crashCase = await CrashCase.of(scratch(t), of);
+      const root = crashCase.plant();
       const { counts, error } = await withReads({ kind: 'open', at: 0 }, root, () =>
-        world.run(root, hastyDisk()),
+        crashCase.run(root, hastyDisk()),
       );
       assert.equal(error, undefined);
       assert.ok(counts.open > 0 && counts.read > 0, 'reads are seen');
@@ -143,7 +143,7 @@ describe('a read fails', () => {
       for (const kind of KINDS) {
         for (let at = 1; at <= counts[kind]; at += Math.ceil(counts[kind] / TRIES_MAX)) {
           try {
-            await tryFault(world, { kind, at });
+            await tryFault(crashCase, { kind, at });
           } catch (error) {
             problems.push(`${kind} ${at} of ${counts[kind]}: ${(error as Error).message}`);
           }

@@ -6,7 +6,7 @@
  */
 import { CorruptError } from '../../src/errors.ts';
 import type { Random } from '../support/mutate.ts';
-import type { Luck } from './power-cut.ts';
+import type { SurvivalRule } from './power-cut.ts';
 
 export const SECTOR_SIZE = 512;
 
@@ -38,7 +38,7 @@ export function randomSectors(random: Random): SectorLuck {
 }
 
 /** Returns random outcomes for both sectors and names. */
-export function randomSectorLuck(random: Random): Luck {
+export function randomSectorLuck(random: Random): SurvivalRule {
   return {
     names: (count) => random.below(count + 1),
     write: () => 'whole',
@@ -53,7 +53,7 @@ export function randomSectorLuck(random: Random): Luck {
  */
 export async function judgeWalImage(
   seeded: () => Random,
-  judge: (luck: Luck, random: Random) => Promise<string>,
+  judge: (luck: SurvivalRule, random: Random) => Promise<string>,
 ): Promise<string> {
   try {
     const random = seeded();

@@ -1,6 +1,6 @@
 /** Runs `serve` on a disk that starts failing on SIGUSR2: `node serve-victim.js ILLNESS --flag=value…`. */
 import type { CommandCall } from '../../src/cli/command.ts';
-import { describeError, endingOf, endWith, exitCodeOf } from '../../src/cli/exit.ts';
+import { describeError, exitStatusOf, endWith, exitCodeOf } from '../../src/cli/exit.ts';
 import { serveWith } from '../../src/cli/serve/run-server.ts';
 import { styleOf } from '../../src/cli/style.ts';
 import { startServer } from '../../src/server/server.ts';
@@ -24,5 +24,5 @@ try {
   endWith(0);
 } catch (error) {
   process.stderr.write(describeError(error, style));
-  endWith(exitCodeOf(endingOf(error), style, error));
+  endWith(exitCodeOf(exitStatusOf(error), style, error));
 }

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
-import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { unpacked } from '../support/fixtures.ts';
@@ -125,7 +125,7 @@ function copySegment(origin: Origin, from: string, to: string): SegmentFile {
 /** Splits the WAL as a server would: each segment starts with the metadata and the last HardState. */
 function split(from: string, to: string, entriesEach: number): SegmentFile[] {
   const disk = hastyDisk();
-  const reader = new LogReader(listSegments(from).segments);
+  const reader = new WalReader(listSegments(from).segments);
   const paths: string[] = [];
   let writer: SegmentWriter | undefined;
   let count = 0;

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { verifyLog } from '../../src/check/verify-wal.ts';
+import { verifyWal } from '../../src/check/verify-wal.ts';
 import { snapJson, snapLines } from '../../src/cli/commands/snap/dump-printer.ts';
 import { logHeadText, writeLogEntry } from '../../src/cli/commands/wal/dump-printer.ts';
 import { logText } from '../../src/cli/commands/wal/ls-printer.ts';
@@ -17,7 +17,7 @@ import { plainContext } from '../../src/ops/context.ts';
 import { dumpEntries, dumpRecords } from '../../src/ops/inspect/wal/dump.ts';
 import { contentOf } from '../../src/ops/inspect/wal/entry.ts';
 import { explainOffset } from '../../src/ops/inspect/wal/explain.ts';
-import { listLog } from '../../src/ops/inspect/wal/ls.ts';
+import { listWal } from '../../src/ops/inspect/wal/ls.ts';
 import { dumpSnap } from '../../src/ops/inspect/wal/snap-dump.ts';
 import { memberOf, SEGMENT_0 } from '../check/directories.ts';
 import { readFixture } from '../support/fixtures.ts';
@@ -82,7 +82,7 @@ async function showLog(directory: string, random: Random): Promise<Finding[][]> 
     }),
   );
   const options = { findings: (one: Finding) => found[2]!.push(one) };
-  const { value } = await endOf('segments', () => listLog(directory, options, CONTEXT));
+  const { value } = await endOf('segments', () => listWal(directory, options, CONTEXT));
   if (value) text += logText(value);
   await endOf('explain', async () => {
     const explained = explainOffset(join(directory, SEGMENT_0), random.below(LOG_SIZE));
@@ -111,7 +111,7 @@ describe('WAL and snapshot commands on seeded damage', () => {
       const found = await showLog(walDir, random).catch((error: unknown) => {
         throw new assert.AssertionError({ message: `${name}: ${(error as Error).stack}` });
       });
-      const report = await verifyLog(walDir);
+      const report = await verifyWal(walDir);
       const isUnsound = report.findings.some((one) => isDamage(one) && one.code === 'wal.record.crc');
       if (!isUnsound) continue;
       damagedCount++;

@@ -176,7 +176,9 @@ function usurpedKeys({ map }: Scene, original: Uint8Array, damaged: Uint8Array):
   });
 }
 
-/** Returns the history with the values that a swap has changed, if no other input holds them. No check can see these. */
+/**
+ * Returns the history with the values that a swap has changed, if no other input holds them. No check can see these.
+ */
 function withUnseenDamage(
   { history, map, backup, rebuiltFrom }: Scene,
   result: readonly Version[],

@@ -32,7 +32,7 @@ interface Bounds {
   waitMs?: number;
 }
 
-export interface Borne {
+export interface AttackOutcome {
   grownMb: number;
   slowestMs: number;
   answers: number;
@@ -54,7 +54,7 @@ export interface Attacked {
   /** Opens a raw connection and sends the given data. */
   dial(...said: (string | Buffer)[]): Victim;
   /** Runs the attack, and asserts that the well-behaved client is served and memory stays bounded. */
-  bears(t: TestContext, attack: () => Promise<void>, bounds?: Bounds): Promise<Borne>;
+  bears(t: TestContext, attack: () => Promise<void>, bounds?: Bounds): Promise<AttackOutcome>;
 }
 
 /** An attacker's connection. */
@@ -170,11 +170,11 @@ interface Attack {
 async function bears(
   { t, pid, other, attack }: Attack,
   { growthMb = 200, waitMs = 15_000 }: Bounds = {},
-): Promise<Borne> {
+): Promise<AttackOutcome> {
   const start = memoryMb(pid);
   let isOver = false;
   let highest = start;
-  const borne: Borne = { grownMb: 0, slowestMs: 0, answers: 0 };
+  const borne: AttackOutcome = { grownMb: 0, slowestMs: 0, answers: 0 };
   const watching = (async () => {
     while (!isOver || borne.answers === 0) {
       const began = performance.now();

@@ -45,7 +45,7 @@ test('unpacks an archive into a directory of its own and removes it on disposal'
   const path = given('shared.db.gz', gzipSync(backup));
   const told: string[] = [];
   await unchanged(path, async () => {
-    using first = await openInput(path, {}, plainContext({ tell: (line) => told.push(line) }));
+    using first = await openInput(path, {}, plainContext({ notice: (line) => told.push(line) }));
     const listeners = process.listenerCount('exit');
     {
       using second = await openInput(path, {}, context);

@@ -163,7 +163,7 @@ test('detects a running server by the LevelDB lock', async (t) => {
   const told: string[] = [];
   const to = { file: join(folder, 'running.tar.gz') };
   const options = { paths: [level], to, container: 'tar.gz', madeWith: 'test' } as const;
-  const bundling = createBundle(options, { ...context, tell: (text) => void told.push(text) });
+  const bundling = createBundle(options, { ...context, notice: (text) => void told.push(text) });
   await assert.rejects(bundling, { code: 'lock.held', hint: /--endpoints/ });
   assert.deepEqual(told, []);
 });

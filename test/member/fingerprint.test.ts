@@ -11,10 +11,10 @@ import {
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fingerprintOf } from '../../src/member/fingerprint.ts';
-import type { LogInput } from '../../src/member/paths.ts';
+import type { WalPaths } from '../../src/member/paths.ts';
 import { scratch } from '../support/scratch.ts';
 
-function plant(t: Parameters<typeof scratch>[0]): { input: LogInput; wal: string; snap: string } {
+function plant(t: Parameters<typeof scratch>[0]): { input: WalPaths; wal: string; snap: string } {
   const memberDir = scratch(t);
   const [wal, snap] = [join(memberDir, 'wal'), join(memberDir, 'snap')];
   mkdirSync(wal);

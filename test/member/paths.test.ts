@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { databaseOf } from '../../src/member/locate.ts';
-import { recognise, recogniseLog } from '../../src/member/paths.ts';
+import { recognise, recogniseWal } from '../../src/member/paths.ts';
 import { asNobody } from '../support/as-nobody.ts';
 import { scratch } from '../support/scratch.ts';
 
@@ -100,14 +100,14 @@ test('finds the WAL of a data directory, and accepts a bare WAL directory', (t) 
   plant(root, { 'data/member/snap/db': 1, 'data/member/wal/': 0, [`wal/${segment}`]: 1, 'empty/': 0 });
   const member = join(root, 'data', 'member');
   const known = { database: join(member, 'snap', 'db'), memberDir: member, walDir: join(member, 'wal') };
-  assert.deepEqual(recogniseLog(join(root, 'data')), { kind: 'data directory', ...known });
-  assert.equal(recogniseLog(member, { walDir: join(root, 'wal') }).walDir, join(root, 'wal'));
+  assert.deepEqual(recogniseWal(join(root, 'data')), { kind: 'data directory', ...known });
+  assert.equal(recogniseWal(member, { walDir: join(root, 'wal') }).walDir, join(root, 'wal'));
   const walDir = join(root, 'wal');
   const alone = { kind: 'log directory', database: undefined, memberDir: undefined, walDir };
-  assert.deepEqual(recogniseLog(walDir), alone);
-  assert.throws(() => recogniseLog(join(root, 'empty')), { code: 'kind.unknown', hint: /\*\.wal/ });
-  assert.throws(() => recogniseLog(join(walDir, segment)), { code: 'io.not-a-directory', hint: /\*\.wal/ });
-  assert.throws(() => recogniseLog(join(root, 'absent')), { code: 'io.not-found' });
+  assert.deepEqual(recogniseWal(walDir), alone);
+  assert.throws(() => recogniseWal(join(root, 'empty')), { code: 'kind.unknown', hint: /\*\.wal/ });
+  assert.throws(() => recogniseWal(join(walDir, segment)), { code: 'io.not-a-directory', hint: /\*\.wal/ });
+  assert.throws(() => recogniseWal(join(root, 'absent')), { code: 'io.not-found' });
 });
 
 test('reports a permission error for the data directory of another user', (t) => {

@@ -13,11 +13,11 @@ import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { EffectiveWal } from '../../src/member/effective-wal.ts';
-import { type Replay, replayLog } from '../../src/member/replay.ts';
+import { type Replay, replayWal } from '../../src/member/replay.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 import { valueOf } from '../../src/store/mvcc/key-value.ts';
-import { KeyValues, rangeOf } from '../../src/store/mvcc/key-values.ts';
+import { MvccStore, rangeOf } from '../../src/store/mvcc/store.ts';
 import { encodeIndex, indexOf } from '../../src/store/schema/rows.ts';
 import { hurry } from '../check/writer.ts';
 import { buildDatabase, MEMBER, memberRow, metaRows, put, text } from '../store/database-builder.ts';
@@ -105,12 +105,12 @@ async function run(
   directory: string,
   { hasTerm = true, pacer = new Pacer() }: { hasTerm?: boolean | undefined; pacer?: Pacer } = {},
 ): Promise<Replayed> {
-  const replay = await replayLog(
+  const replay = await replayWal(
     overlay,
     await EffectiveWal.scan(listSegments(directory).segments, { pacer }),
     { version: '3.6', hasTerm, pacer },
   );
-  const all = (await KeyValues.open(overlay, new Pacer())).range(rangeOf(text('k'), text('\0')));
+  const all = (await MvccStore.open(overlay, new Pacer())).range(rangeOf(text('k'), text('\0')));
   const pairs = all.map(({ key, bytes }) => `${key} ${latin1(valueOf(bytes))}`);
   return { replay, overlay, keys: pairs.join(', ') };
 }

@@ -21,7 +21,7 @@ import {
   type StartOptions,
   type Version,
 } from './etcd.ts';
-import { readLog } from './killed-cluster.ts';
+import { readWal } from './killed-cluster.ts';
 
 const FLAGS = [
   '--heartbeat-interval=50',
@@ -155,7 +155,7 @@ export class BusyCluster {
     await until(() => hasFailed || isInWal(server.dataDir, key), 20);
     await server.kill();
     for (const { pid } of peers) process.kill(pid, 'SIGCONT');
-    const { commit, lastIndex } = readLog(server.dataDir);
+    const { commit, lastIndex } = readWal(server.dataDir);
     assert.ok(lastIndex > commit, 'the WAL has no uncommitted entry');
   }
 
@@ -253,7 +253,7 @@ export async function clusterVersionOf({ endpoint }: EtcdServer): Promise<string
 
 function isInWal(dataDir: string, key: string): boolean {
   try {
-    return readLog(dataDir).puts.has(key);
+    return readWal(dataDir).puts.has(key);
   } catch {
     // The WAL is being written.
     return false;

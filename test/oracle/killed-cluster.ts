@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { requestOf } from '../../src/format/proto/request.ts';
-import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { endpointStatus, type EtcdServer } from './etcd.ts';
 
 /** Reads a WAL, and returns the entry index of each key's put and the commit index. */
-export function readLog(dataDir: string): { puts: Map<string, number>; commit: number; lastIndex: number } {
-  const reader = new LogReader(listSegments(join(dataDir, 'member', 'wal')).segments);
+export function readWal(dataDir: string): { puts: Map<string, number>; commit: number; lastIndex: number } {
+  const reader = new WalReader(listSegments(join(dataDir, 'member', 'wal')).segments);
   const puts = new Map<string, number>();
   for (const event of reader.events()) {
     if (event.kind === 'truncate')
@@ -35,7 +35,7 @@ export async function killAll(servers: readonly EtcdServer[]): Promise<void> {
     assert.ok(left > 0, 'the leader writes nothing more');
     await delay(50);
     try {
-      const { commit, lastIndex } = readLog(leader.dataDir);
+      const { commit, lastIndex } = readWal(leader.dataDir);
       seen = lastIndex > commit ? seen + 1 : 0;
     } catch {
       // The WAL is being written.

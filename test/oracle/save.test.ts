@@ -32,7 +32,7 @@ import {
   type ToolResult,
 } from './etcd.ts';
 import { databaseIn, restoreSingle, startQuick } from './healthy.ts';
-import { killAll, readLog } from './killed-cluster.ts';
+import { killAll, readWal } from './killed-cluster.ts';
 import { QUICK } from './server.ts';
 
 const TESTED = ['3.5', '3.6', '3.7'] as const;
@@ -330,7 +330,7 @@ for (const version of TESTED) {
       await killAll(servers);
       await Promise.all(writing);
 
-      const logs = members.map(({ dataDir }) => readLog(dataDir));
+      const logs = members.map(({ dataDir }) => readWal(dataDir));
       for (const key of acknowledged)
         assert.ok(logs.filter(({ puts }) => puts.has(key)).length >= 2, `${key} is in no quorum of logs`);
       for (const [number, { name, dataDir, ports }] of members.entries()) {

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { verify } from '../../src/check/verify.ts';
 import { ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { requestOf } from '../../src/format/proto/request.ts';
-import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { readDatabaseRows } from '../support/database-rows.ts';
@@ -47,7 +47,7 @@ async function assertSound(dataDir: string): Promise<void> {
 /** Returns the WAL's records in order, without request ids. The number of HardState records depends on timing. */
 function logShape(dataDir: string): string[] {
   const shape: string[] = [];
-  for (const event of new LogReader(listSegments(join(dataDir, 'member', 'wal')).segments).events()) {
+  for (const event of new WalReader(listSegments(join(dataDir, 'member', 'wal')).segments).events()) {
     if (event.kind === 'state') continue;
     if (event.kind !== 'entry')
       shape.push(JSON.stringify({ ...event, at: undefined }, (_, value: unknown) => shown(value)));

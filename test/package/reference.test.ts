@@ -1,6 +1,6 @@
 /**
- * Generates `docs/commands.md` and the man page from the definitions of the commands, and fails if they are out of date.
- * `ETCDKIT_GOLDEN=write node test/run.mjs unit package/reference` rewrites them.
+ * Generates `docs/commands.md` and the man page from the definitions of the commands, and fails if they are out of
+ * date. `ETCDKIT_GOLDEN=write node test/run.mjs unit package/reference` rewrites them.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
 import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
-import { type Ending, EXIT_CODES } from '../../src/cli/exit.ts';
+import { type ExitStatus, EXIT_CODES } from '../../src/cli/exit.ts';
 import { type Flags, flagText } from '../../src/cli/flags.ts';
 import { type DescribedCommand, helpParagraphs } from '../../src/cli/help.ts';
 import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
@@ -30,7 +30,7 @@ const CTL_ROWS = CTL_COMMANDS.map((command): DescribedCommand => ({
   examples: command.examples.map(([line, purpose]) => [`ctl ${line}`, purpose]),
 }));
 
-const MEANINGS: Record<Ending, string> = {
+const MEANINGS: Record<ExitStatus, string> = {
   good: 'Success',
   different: 'The inputs differ (diff, compare)',
   failed: 'Failed: no such file, disk full, timed out (diff and compare exit with 2 instead)',
@@ -45,7 +45,7 @@ type Row = readonly [term: string, description: string];
 
 const EXIT_ROWS = Object.entries(EXIT_CODES).map(([ending, code]): Row => [
   String(code),
-  MEANINGS[ending as Ending],
+  MEANINGS[ending as ExitStatus],
 ]);
 
 function flagRows(flags: Flags, required: readonly string[] = []): Row[] {

@@ -16,7 +16,7 @@ import { NEVER_MS } from '../support/fake-time.ts';
 import { beginAll, openAt, rememberingLog } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
-import { failingDisk, readLog } from './raft-log/log-fixture.ts';
+import { failingDisk, readWal } from './raft-log/log-fixture.ts';
 
 type OpenOptions = Parameters<typeof openAt>[1];
 
@@ -96,7 +96,7 @@ test('leaves a fully committed WAL and a valid directory after stop', async (t) 
   await new Promise((resolve) => setImmediate(resolve));
   await core.stop();
   await answered;
-  const { state, lastIndex } = readLog(walOf(dataDir));
+  const { state, lastIndex } = readWal(walOf(dataDir));
   assert.deepEqual([state?.commit, lastIndex], [core.appliedIndex, core.appliedIndex]);
   await assertGood(dataDir);
   await assert.rejects(core.propose(put('late')), { status: STATUS.unavailable });

@@ -11,7 +11,7 @@ import { readOnlyError, rpcErrorOf } from '../../src/server/rpc-errors.ts';
 import { Applier } from '../../src/store/apply/applier.ts';
 import type { DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
-import { KeyValues } from '../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../src/store/mvcc/store.ts';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { buildDatabase, MEMBER, metaRows } from '../store/database-builder.ts';
 
@@ -67,7 +67,7 @@ type Told = [level: keyof Log, message: string];
 
 export class MemoryCore implements Core {
   readonly backend = new MemoryBackend();
-  readonly keys: KeyValues;
+  readonly keys: MvccStore;
   readonly applier: Applier;
   readonly identity: Identity;
   readonly term = 3;
@@ -92,7 +92,7 @@ export class MemoryCore implements Core {
     if (clusterVersion !== '') put('cluster', 'clusterVersion', Buffer.from(clusterVersion));
     this.isReadOnly = isReadOnly;
     this.identity = { memberId: members[0]!.id, clusterId: 0xc1n, name: members[0]!.name };
-    this.keys = new KeyValues(this.backend);
+    this.keys = new MvccStore(this.backend);
     this.applier = new Applier(this.backend, this.keys, { hasTerm: true });
   }
 

@@ -16,7 +16,7 @@ import { verify } from '../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
-import { listSegments, LogReader } from '../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { receivedName } from '../../src/member/start.ts';
 import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
@@ -197,7 +197,7 @@ test('does not rebuild a restored member from a WAL that lost the record of its 
   const dataDir = join(scratch(t), 'data');
   await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir } }, plainContext());
   const { segments } = listSegments(walPath(dataDir));
-  const record = [...new LogReader(segments).events()].findLast(({ kind }) => kind === 'snapshot')!;
+  const record = [...new WalReader(segments).events()].findLast(({ kind }) => kind === 'snapshot')!;
   truncateSync(record.at.file, record.at.offset);
   assert.match(await adviceFor(dataDir), /revision 19 is recoverable/);
   const snapDir = dirname(databasePath(dataDir));

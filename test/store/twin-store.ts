@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 import type { Compaction } from '../../src/store/mvcc/compaction.ts';
-import { KeyValues } from '../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../src/store/mvcc/store.ts';
 import { decodeMark } from '../../src/store/mvcc/marks.ts';
 import { text } from './database-builder.ts';
 import { NaiveStore } from './naive-store.ts';
@@ -18,7 +18,7 @@ interface TwinChange {
 export class TwinStore {
   readonly backend = new Overlay({ get: () => undefined, scan: () => [] });
   readonly naive = new NaiveStore();
-  keys = new KeyValues(this.backend);
+  keys = new MvccStore(this.backend);
 
   /** Puts the keys in one revision. */
   put(...names: string[]): void {
@@ -48,7 +48,7 @@ export class TwinStore {
   }
 
   async reopen(): Promise<void> {
-    this.keys = await KeyValues.open(this.backend, new Pacer());
+    this.keys = await MvccStore.open(this.backend, new Pacer());
   }
 
   rows(): Array<[string, string]> {

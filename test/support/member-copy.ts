@@ -14,7 +14,7 @@ import {
 import { basename, join, relative } from 'node:path';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
-import { listSegments, type LogEnd, LogReader } from '../../src/format/wal/reader.ts';
+import { listSegments, type WalEnd, WalReader } from '../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { memberDir } from './fixtures.ts';
 
@@ -46,8 +46,8 @@ export function copyFixture(scratch: string, version: '3.4' | '3.5' | '3.6' | '3
   return copyMember(scratch, memberDir(version), name);
 }
 
-export function endOf(walDir: string): LogEnd {
-  const reader = new LogReader(listSegments(walDir).segments);
+export function endOf(walDir: string): WalEnd {
+  const reader = new WalReader(listSegments(walDir).segments);
   for (const _event of reader.events());
   return reader.end!;
 }

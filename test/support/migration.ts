@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import type { MemberState } from '../../src/member/member-state.ts';
-import { type MemberLog, type MigrationPaths, readMember } from '../../src/member/reader.ts';
+import { type MemberWal, type MigrationPaths, readMember } from '../../src/member/reader.ts';
 import { obstaclesTo } from '../../src/member/upgrade.ts';
 import { type Log, plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
@@ -27,7 +27,7 @@ export function runMigrate(
   return migrate(options, plainContext(log ? { log } : {}));
 }
 
-export function membersIn(dataDir: string): Promise<{ state: MemberState; log: MemberLog }> {
+export function membersIn(dataDir: string): Promise<{ state: MemberState; log: MemberWal }> {
   return readMember(pathsOf(dataDir), plainContext().log, new Pacer());
 }
 

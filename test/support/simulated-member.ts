@@ -14,7 +14,7 @@ import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { Applier, type CommittedEntry } from '../../src/store/apply/applier.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
-import { KeyValues } from '../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../src/store/mvcc/store.ts';
 import { snapFile } from '../check/directories.ts';
 import { MEMBER, text } from '../store/database-builder.ts';
 import { scratch } from './scratch.ts';
@@ -50,7 +50,7 @@ export class SimulatedMember {
     this.#folder = folder;
     this.#id = member.id;
     this.backend = backend;
-    this.applier = new Applier(backend, new KeyValues(backend), { hasTerm: true });
+    this.applier = new Applier(backend, new MvccStore(backend), { hasTerm: true });
     backend.put('meta', text('storageVersion'), text('3.6.0'));
     const addition = confChange.encode({ nodeId: member.id, context: encodeMember(member) });
     this.applier.apply(this.append(addition, ENTRY_TYPE.confChange));

@@ -28,7 +28,7 @@ export function ownerOf(path: string): Owner | undefined {
  * of that member. Falls back to `ownerOf(path)` if the target already exists, or if `from` is undefined, as it is when
  * the input is an archive.
  */
-export function ownerOfHeir(from: string | undefined, path: string): Owner | undefined {
+export function inheritedOwner(from: string | undefined, path: string): Owner | undefined {
   return (from !== undefined && !entryAt(path) ? ownerOf(from) : undefined) ?? ownerOf(path);
 }
 

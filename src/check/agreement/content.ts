@@ -4,7 +4,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import type { ErrorCode, Finding } from '../../errors.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { KeyValues } from '../../store/mvcc/key-values.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import {
   align,
   type Alignment,
@@ -51,7 +51,7 @@ export async function compareContent(subject: Subject): Promise<Coverage> {
 
 function alignmentInputOf({ rows, schema, wal, pacer }: Subject): AlignmentInput {
   const { consistentIndex = 0, isAuthEnabled, alarms } = schema;
-  const { compactRevision } = new KeyValues(new Overlay(rows));
+  const { compactRevision } = new MvccStore(new Overlay(rows));
   const floor = Math.max(compactRevision, EMPTY_STORE_REVISION);
   // `--force-new-cluster` can replace entries that the database has already applied.
   const after = wal.lastForcedIndex;
@@ -115,7 +115,7 @@ async function findLostWrite(
     if (flatten(op).some(({ requestPut }) => requestPut && laterLeases.has(requestPut.lease))) continue;
     if (!applier) {
       const backend = new Overlay(rows);
-      applier = new Applier(backend, await KeyValues.open(backend, pacer), { hasTerm: false });
+      applier = new Applier(backend, await MvccStore.open(backend, pacer), { hasTerm: false });
     }
     applier.apply(entry, entry.at);
     if (applier.keys.revision > revision) return { kind: 'lost', index: entry.index, revision };

@@ -5,13 +5,13 @@
 import { latin1, showBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
-import { replayLog } from '../../member/replay.ts';
+import { replayWal } from '../../member/replay.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
-import { KeyValues, type Stored } from '../../store/mvcc/key-values.ts';
+import { MvccStore, type Stored } from '../../store/mvcc/store.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 
@@ -36,7 +36,7 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   const rebuilt = new Overlay(new BoltView(emptyDatabase(file, dataVersionOf(schema, wal)).source));
   // Replay with the rules of etcd 3.4. That version skips the most checks, so the replay finds every request whose
   // outcome depends on the etcd version.
-  const replay = await replayLog(rebuilt, wal, {
+  const replay = await replayWal(rebuilt, wal, {
     version: '3.4',
     hasTerm: false,
     passwordCost: THROWAWAY_PASSWORD_COST,
@@ -72,7 +72,7 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
 }
 
 async function liveKeysOf(rows: BackendView, pacer: Pacer): Promise<Map<string, Stored>> {
-  const keys = await KeyValues.open(new Overlay(rows), pacer);
+  const keys = await MvccStore.open(new Overlay(rows), pacer);
   const all = keys.range({ key: new Uint8Array(), end: new Uint8Array() });
   return new Map(all.map((stored) => [stored.key, stored]));
 }

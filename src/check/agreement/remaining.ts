@@ -8,7 +8,7 @@ import { entriesToApply } from '../../member/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { KeyValues } from '../../store/mvcc/key-values.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import type { Subject } from './subject.ts';
 import { v3RequestOf, writeOf } from './writes.ts';
 
@@ -16,7 +16,7 @@ import { v3RequestOf, writeOf } from './writes.ts';
 export async function checkRemaining({ rows, schema, wal, sink, pacer }: Subject): Promise<void> {
   if (wal.lastIndex <= (schema.consistentIndex ?? 0)) return;
   const backend = new Overlay(rows);
-  const applier = new Applier(backend, new KeyValues(backend), {
+  const applier = new Applier(backend, new MvccStore(backend), {
     hasTerm: false,
     passwordCost: THROWAWAY_PASSWORD_COST,
   });

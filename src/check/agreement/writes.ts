@@ -14,7 +14,7 @@ import type {
 } from '../../format/proto/rpcpb.ts';
 import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
-import { rangeOf } from '../../store/mvcc/key-values.ts';
+import { rangeOf } from '../../store/mvcc/store.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
 
 /** The keys of a lease are not in the request, so a revocation is treated as a delete of any keys. */

@@ -2,7 +2,7 @@
 import { UsageError } from '../../errors.ts';
 import type { CompareReport } from '../../ops/inspect/compare.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Ending } from '../exit.ts';
+import type { ExitStatus } from '../exit.ts';
 import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { compareDocument, comparisonEntries, compareText } from './compare-printer.ts';
@@ -22,7 +22,7 @@ export const compare = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const format = formatOf(call);
   const print = choosePrinter(call);
   const { compareMembers } = await import('../../ops/inspect/compare.ts');
@@ -31,10 +31,10 @@ async function run(call: CommandCall): Promise<Ending> {
     throw new UsageError('usage.arguments', 'compare needs a second input');
   if (format === 'simple') writeReport(compareText(report));
   else print(format === 'json' ? compareDocument(report) : comparisonEntries(report));
-  return endingOf(report);
+  return exitStatusOf(report);
 }
 
-function endingOf({ members, clusters, agreement, completeness }: CompareReport): Ending {
+function exitStatusOf({ members, clusters, agreement, completeness }: CompareReport): ExitStatus {
   if (members.some(({ damageCount }) => damageCount > 0)) return 'damage';
   if (members.length === 1) return completeness?.isComplete ? 'good' : 'failed';
   const isSame = clusters.length === 1 && agreement?.groups.length === 1 && agreement.leftOut.length === 0;

@@ -3,7 +3,7 @@ import type { ComparedState, DiffReport, KeyDifference } from '../../ops/inspect
 import type { GroupReport } from '../../ops/inspect/diff/group-counts.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { CommandCall } from '../command.ts';
-import { writeSoon } from '../output.ts';
+import { writeBuffered } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { keyItems } from '../print/key-items.ts';
 import { keyText } from '../print/key-text.ts';
@@ -31,7 +31,7 @@ export class DiffList implements DiffForm {
       before: { path, revision },
       after: { path: after.path, revision: after.revision },
     });
-    writeSoon(`${states.slice(0, -1)},"${this.#options.listing === 'groups' ? 'groups' : 'changes'}":`);
+    writeBuffered(`${states.slice(0, -1)},"${this.#options.listing === 'groups' ? 'groups' : 'changes'}":`);
   }
 
   change({ change, key, before, after, differs, values }: KeyDifference): boolean {
@@ -66,7 +66,7 @@ export class DiffList implements DiffForm {
 
   end(report: DiffReport): void {
     this.#list.end();
-    if (this.#isDocument) writeSoon(`,"keys":${encodeJson({ ...report, groups: undefined })}}\n`);
+    if (this.#isDocument) writeBuffered(`,"keys":${encodeJson({ ...report, groups: undefined })}}\n`);
   }
 }
 

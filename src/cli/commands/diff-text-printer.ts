@@ -3,7 +3,7 @@ import { escapeControls } from '../../bytes/text/go-text.ts';
 import { withCommas } from '../../bytes/text/humanize.ts';
 import type { ComparedState, DiffReport, KeyDifference } from '../../ops/inspect/diff/diff.ts';
 import { CHANGES, type ChangeCounts, type GroupReport } from '../../ops/inspect/diff/group-counts.ts';
-import { writeSoon } from '../output.ts';
+import { writeBuffered } from '../output.ts';
 import { keyText } from '../print/key-text.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeText } from '../print/value-changes.ts';
 import { terminalOf, type Terminal } from '../terminal.ts';
@@ -22,7 +22,7 @@ export class DiffText implements DiffForm {
   begin(before: ComparedState, after: ComparedState): void {
     const head = (sign: string, { path, revision }: ComparedState): string =>
       `${this.#paint('bold', `${sign} ${escapeControls(path)}@${revision}`)}\n`;
-    writeSoon(head('---', before) + head('+++', after));
+    writeBuffered(head('---', before) + head('+++', after));
   }
 
   change({ change, key, before, after, differs, values }: KeyDifference): boolean {
@@ -30,7 +30,7 @@ export class DiffText implements DiffForm {
       ? ` (lease ${leaseText(before!.lease)} → ${leaseText(after!.lease)})`
       : '';
     const line = this.#paint(COLOURS[change], `${SIGNS[change]} ${keyText(key)}`);
-    return writeSoon(`${line}${leases}\n${valueChangeText(values ?? [], this.#paint, INDENT)}`);
+    return writeBuffered(`${line}${leases}\n${valueChangeText(values ?? [], this.#paint, INDENT)}`);
   }
 
   groups({ rows, others }: GroupReport): void {
@@ -44,7 +44,7 @@ export class DiffText implements DiffForm {
       const numbers = cells(row).map((cell, column) =>
         this.#paint(COLOURS[columns[column]!], cell.padStart(widths[column]!)),
       );
-      writeSoon(`${[...numbers, row.name].join(GAP)}\n`);
+      writeBuffered(`${[...numbers, row.name].join(GAP)}\n`);
     }
   }
 
@@ -54,7 +54,7 @@ export class DiffText implements DiffForm {
     );
     const again = rewritten > 0 ? ` (${withCommas(rewritten)} of them written again)` : '';
     const parts = [...changes, ...(same > 0 ? [`${withCommas(same)} the same${again}`] : [])];
-    writeSoon(
+    writeBuffered(
       `${withCommas(before)} → ${withCommas(after)} keys${parts.length > 0 ? ': ' : ''}${parts.join(', ')}\n`,
     );
   }

@@ -1,7 +1,7 @@
 /** The `diff` command. */
 import { UsageError } from '../../errors.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Ending } from '../exit.ts';
+import type { ExitStatus } from '../exit.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { writeError } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
@@ -56,7 +56,7 @@ const DEPTH = 2;
 const SHOWN_GROUPS = 30;
 const GROUPS_MAX = 10_000;
 
-async function run(call: DiffCall): Promise<Ending> {
+async function run(call: DiffCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   const listing = listingOf(call);
   const printer = new DiffPrinter(call, { listing, hasValues: flags.values, by: flags.by });

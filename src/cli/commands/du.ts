@@ -2,7 +2,7 @@
 import { UsageError } from '../../errors.ts';
 import type { DuOptions, TopOptions } from '../../ops/inspect/du.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Ending } from '../exit.ts';
+import type { ExitStatus } from '../exit.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { writeReport } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
@@ -69,7 +69,7 @@ const DEPTH = 2;
 const SHOWN_GROUPS = 20;
 const GROUPS_MAX = 10_000;
 
-async function run(call: DuCall): Promise<Ending> {
+async function run(call: DuCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   const format = formatOf(call);
   const print = choosePrinter(call);

@@ -4,7 +4,7 @@ import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts'
 import { restoreCommand } from '../../check/advice.ts';
 import { describeBase } from '../../ops/recover-summary.ts';
 import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
-import { DOUBTS } from '../../recovery/losses.ts';
+import { UNCERTAINTIES } from '../../recovery/losses.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from '../print/maintenance.ts';
 import type { ReportEntry } from '../print/report.ts';
@@ -35,7 +35,7 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
 }
 
 function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {
-  let text = line('KEYS', `${plural(count, 'key')}: ${DOUBTS[doubt]}`);
+  let text = line('KEYS', `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`);
   for (const { key, rangeEnd, revision, index } of examples) {
     const range = rangeEnd ? `${showBytes(key)} to ${showBytes(rangeEnd)}` : showBytes(key);
     text += line('', `  ${range} (${index === undefined ? `revision ${revision}` : `entry ${index}`})`);

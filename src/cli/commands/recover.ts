@@ -1,6 +1,6 @@
 /** The `recover` command. */
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Ending } from '../exit.ts';
+import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
@@ -36,7 +36,7 @@ export const recover = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const print = choosePrinter(call);
   const options = {

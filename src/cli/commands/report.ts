@@ -3,7 +3,7 @@ import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Ending } from '../exit.ts';
+import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
@@ -43,7 +43,7 @@ export const report = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const print = choosePrinter(call);
   const { writeHtmlReport } = await import('../../ops/report/report.ts');

@@ -4,7 +4,7 @@ import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import type { Contender } from '../../client/concurrency.ts';
 import { type RangeResponse, rangeResponse } from '../../format/proto/kvpb.ts';
 import { RpcError } from '../../rpc/status.ts';
-import { writeError, writeSoon } from '../output.ts';
+import { writeError, writeBuffered } from '../output.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CtlError } from './exit.ts';
@@ -23,7 +23,9 @@ interface Entry {
   expired: string;
 }
 
-/** Turns SIGINT and SIGTERM into an abort. Repeated signals do not exit, which would free a lock that is still in use. */
+/**
+ * Turns SIGINT and SIGTERM into an abort. Repeated signals do not exit, which would free a lock that is still in use.
+ */
 function catchSignals(): Disposable & { signal: AbortSignal } {
   const controller = new AbortController();
   const abort = (): void => controller.abort();
@@ -100,7 +102,7 @@ async function observe(call: CtlCall, name: string): Promise<void> {
   try {
     for await (const leader of leadersOf(client, encodeString(name), signal)) {
       showKey(call.display, leader);
-      if (!writeSoon('')) return;
+      if (!writeBuffered('')) return;
     }
   } catch (error) {
     if (!signal.aborted) throw error;

@@ -5,7 +5,7 @@ import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
 import { type ShownKey, shownKeyParts } from '../../ops/inspect/kv/shown-key.ts';
 import type { FlagValues } from '../flags.ts';
-import { endOutput, writeSoon } from '../output.ts';
+import { endOutput, writeBuffered } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { headerFields } from '../print/key-answer.ts';
 import { writeKeyFields, writeSimpleKey } from '../print/key-value.ts';
@@ -15,7 +15,7 @@ import { goStruct } from './go-json.ts';
 
 export type CtlFormat = (typeof CTL_FLAGS)['write-out']['words'][number];
 
-/** Printers of one result, by format. Each returns its output, or writes it with `writeSoon`. */
+/** Printers of one result, by format. Each returns its output, or writes it with `writeBuffered`. */
 export type Views = Partial<Record<CtlFormat, (() => string | Uint8Array | void) | undefined>>;
 
 export const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
@@ -59,7 +59,7 @@ export class Display {
     const view = views[this.format];
     if (!view) throw unsupportedFormat(this.format);
     const output = view();
-    if (output) writeSoon(output);
+    if (output) writeBuffered(output);
     endOutput();
   }
 

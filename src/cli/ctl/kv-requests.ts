@@ -1,4 +1,6 @@
-/** Builds the requests of `put`, `get` and `del` from their arguments. `txn` reads its lines with the same functions. */
+/**
+ * Builds the requests of `put`, `get` and `del` from their arguments. `txn` reads its lines with the same functions.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { prefixEnd } from '../../bytes/memory/order.ts';
 import { encodeString, quote } from '../../bytes/text/go-text.ts';

@@ -1,7 +1,7 @@
 /** Prints the responses of the KV service in the formats `simple` and `fields`. */
 import type { ResponseOp } from '../../format/proto/kvpb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import { writeSoon } from '../output.ts';
+import { writeBuffered } from '../output.ts';
 import type { Display, Views } from './display.ts';
 
 export function operationViews(display: Display, operation: ResponseOp): Views {
@@ -20,20 +20,20 @@ function writeOperation(display: Display, operation: ResponseOp): void {
   const writeKeys = (kvs: readonly Uint8Array[], prefix: string): void => {
     for (const bytes of kvs) display.key(keyValue.decode(bytes), prefix);
   };
-  if (isFields) writeSoon(display.header((put ?? range ?? deletion ?? txn)?.header));
+  if (isFields) writeBuffered(display.header((put ?? range ?? deletion ?? txn)?.header));
   if (put) {
-    if (!isFields) writeSoon('OK\n');
+    if (!isFields) writeBuffered('OK\n');
     if (put.prevKv.length > 0) writeKeys([put.prevKv], 'Prev');
   } else if (range) {
     writeKeys(range.kvs, '');
-    if (isFields) writeSoon(`"More" : ${range.more}\n"Count" : ${range.count}\n`);
+    if (isFields) writeBuffered(`"More" : ${range.more}\n"Count" : ${range.count}\n`);
   } else if (deletion) {
-    writeSoon(`${isFields ? '"Deleted" : ' : ''}${deletion.deleted}\n`);
+    writeBuffered(`${isFields ? '"Deleted" : ' : ''}${deletion.deleted}\n`);
     writeKeys(deletion.prevKvs, 'Prev');
   } else if (txn) {
-    writeSoon(isFields ? `"Succeeded" : ${txn.succeeded}\n` : txn.succeeded ? 'SUCCESS\n' : 'FAILURE\n');
+    writeBuffered(isFields ? `"Succeeded" : ${txn.succeeded}\n` : txn.succeeded ? 'SUCCESS\n' : 'FAILURE\n');
     for (const response of txn.responses) {
-      if (!isFields) writeSoon('\n');
+      if (!isFields) writeBuffered('\n');
       writeOperation(display, response);
     }
   }

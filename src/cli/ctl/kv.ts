@@ -7,7 +7,7 @@ import {
   rangeResponse,
 } from '../../format/proto/kvpb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import { writeOut, writeSoon } from '../output.ts';
+import { writeOut, writeBuffered } from '../output.ts';
 import { ANSWER_PRINTERS } from '../print/key-answer.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import { shownKeyOf, unsupportedFormat } from './display.ts';
@@ -108,7 +108,7 @@ async function runGet(call: CtlCall<typeof GET_FLAGS>): Promise<void> {
   );
   if (format === 'protobuf') {
     // Concatenated messages are one message with the fields of all of them.
-    for await (const page of pages) if (!writeSoon(rangeResponse.encode(page))) return;
+    for await (const page of pages) if (!writeBuffered(rangeResponse.encode(page))) return;
     return;
   }
   const sink = ANSWER_PRINTERS[format]({ isHex, isValueOnly, isCountOnly: false });

@@ -4,7 +4,7 @@ import type { Renewal } from '../../client/keep-alive.ts';
 import { type ResponseHeader, responseHeader } from '../../format/proto/kvpb.ts';
 import { API } from '../../rpc/api.ts';
 import { RpcError } from '../../rpc/status.ts';
-import { writeOut, writeSoon } from '../output.ts';
+import { writeOut, writeBuffered } from '../output.ts';
 import type { ReportValue } from '../print/report.ts';
 import { type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';
@@ -166,7 +166,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       try {
         for await (const renewal of client.keepAlive(id)) {
           showRenewal(display, renewal);
-          if (!writeSoon('')) return;
+          if (!writeBuffered('')) return;
         }
       } catch (error) {
         badConnection(error);

@@ -15,7 +15,7 @@ const PEER_URLS = { kind: 'text', text: 'Peer URLs of the member, separated by c
 
 const padded = (id = 0n): string => formatId(id).padStart(16);
 
-function memberOf([text = '']: readonly string[]): bigint {
+function parseMemberId([text = '']: readonly string[]): bigint {
   const id = parseGoInt(text, 16, 'Uint');
   if (typeof id === 'string')
     throw new CtlError('badArguments', `bad member ID arg (${id}), expecting ID in Hex`);
@@ -140,7 +140,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     examples: [['member remove 8e9e05c52164694d', 'remove a failed member']],
     async run(call) {
       const { operands, display } = call;
-      const id = memberOf(operands);
+      const id = parseMemberId(operands);
       showChange(display, await call.request('MemberRemove', { id }), id, 'removed from');
     },
   }),
@@ -152,7 +152,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     examples: [['member update 8e9e05c52164694d --peer-urls https://10.0.0.5:2380', 'record a new address']],
     async run(call) {
       const { operands, flags, display } = call;
-      const [id, peerUrls] = [memberOf(operands), peerUrlsOf(flags['peer-urls'])];
+      const [id, peerUrls] = [parseMemberId(operands), peerUrlsOf(flags['peer-urls'])];
       showChange(display, await call.request('MemberUpdate', { id, peerUrls }), id, 'updated in');
     },
   }),
@@ -164,7 +164,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     examples: [['member promote 8e9e05c52164694d', 'promote a learner that has caught up']],
     async run(call) {
       const { operands, display } = call;
-      const id = memberOf(operands);
+      const id = parseMemberId(operands);
       showChange(display, await call.request('MemberPromote', { id }), id, 'promoted in');
     },
   }),

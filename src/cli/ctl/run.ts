@@ -5,7 +5,7 @@ import type { Message } from '../../format/proto/field.ts';
 import { API } from '../../rpc/api.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { readCompletionRequest } from '../argv.ts';
-import { describeError, endingOf, EXIT_CODES } from '../exit.ts';
+import { describeError, exitStatusOf, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../flags.ts';
 import { endOutput, writeError, writeOut } from '../output.ts';
 import type { Invocation } from '../run.ts';
@@ -53,7 +53,7 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
     if (error instanceof UsageError && !error.hint)
       writeError(`  hint: run ${program} ${flagText('help')}\n`);
     if (error instanceof CtlError) return error.exitCode;
-    return endingOf(error) === 'interrupted' ? EXIT_CODES.interrupted : CTL_EXIT.failed;
+    return exitStatusOf(error) === 'interrupted' ? EXIT_CODES.interrupted : CTL_EXIT.failed;
   }
 }
 

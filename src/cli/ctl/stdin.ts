@@ -1,4 +1,7 @@
-/** Reads the standard input of `ctl`. One reader serves passwords, lines and values, so that none loses bytes of another. */
+/**
+ * Reads the standard input of `ctl`. One reader serves passwords, lines and values, so that none loses bytes of
+ * another.
+ */
 import type { Readable } from 'node:stream';
 import { decodeString } from '../../bytes/text/go-text.ts';
 

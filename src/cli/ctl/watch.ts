@@ -7,7 +7,7 @@ import { responseHeader } from '../../format/proto/kvpb.ts';
 import { type Event, event, EVENT_TYPE } from '../../format/proto/mvccpb.ts';
 import { type WatchResponse, watchResponse } from '../../format/proto/watchpb.ts';
 import { flagText, type Flags } from '../flags.ts';
-import { writeError, writeSoon } from '../output.ts';
+import { writeError, writeBuffered } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { type CtlCall, defineCtlCommand } from './command.ts';
@@ -111,9 +111,9 @@ async function follow(
       }
       const revision = response.header?.revision ?? 0;
       const events = response.events.map((bytes) => event.decode(bytes));
-      if (events.length === 0) writeSoon(`progress notify: ${revision}\n`);
+      if (events.length === 0) writeBuffered(`progress notify: ${revision}\n`);
       printResponse(call.display, response, events);
-      if (!writeSoon('')) return false;
+      if (!writeBuffered('')) return false;
       if (command.length > 0)
         for (const each of events) await runForEvent(command, each, revision, call.environment);
     }
@@ -138,7 +138,7 @@ function printResponse(
   const { header = NO_HEADER, compactRevision, canceled } = response;
   const writeEvents = (label: string): void => {
     for (const each of events ?? []) {
-      writeSoon(`${label}${typeOf(each)}\n`);
+      writeBuffered(`${label}${typeOf(each)}\n`);
       if (each.prevKv) display.key(each.prevKv, 'Prev');
       display.key(each.kv!);
     }
@@ -146,7 +146,7 @@ function printResponse(
   display.show({
     simple: () => writeEvents(''),
     fields() {
-      writeSoon(display.header(header));
+      writeBuffered(display.header(header));
       writeEvents('"Type" : ');
     },
     json: () =>

@@ -3,7 +3,7 @@ import { escapeControls } from '../../bytes/text/go-text.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { describeWhere, type FindingSink } from '../../errors.ts';
-import type { Ending } from '../exit.ts';
+import type { ExitStatus } from '../exit.ts';
 import { writeError } from '../output.ts';
 
 /** Maximum number of findings printed. The rest are only counted. */
@@ -26,7 +26,7 @@ export class DamageReport {
    * Prints the closing hint and returns the command's outcome. The hint suggests running the command `check` on `path`.
    * If `check` is empty, no command is suggested.
    */
-  finish(path: string, check = 'snapshot verify'): Ending {
+  finish(path: string, check = 'snapshot verify'): ExitStatus {
     const rest = this.#count - SHOWN_FINDINGS;
     if (rest > 0) writeError(`Damage: and ${rest} more\n`);
     if (this.#damageCount === 0) return 'good';

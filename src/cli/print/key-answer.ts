@@ -4,7 +4,7 @@ import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { AnswerSink } from '../../ops/inspect/kv/get.ts';
 import type { ShownKey } from '../../ops/inspect/kv/shown-key.ts';
 import type { CommandCall } from '../command.ts';
-import { writeSoon } from '../output.ts';
+import { writeBuffered } from '../output.ts';
 import { shownText } from './go-text.ts';
 import { encodeJson } from './json.ts';
 import { type HexOption, writeJsonKey, writeKeyFields, writeSimpleKey } from './key-value.ts';
@@ -27,22 +27,22 @@ export const ANSWER_PRINTERS = {
     begin: () => {},
     add: (found) => writeSimpleKey(found, options),
     // Differs from etcdctl, which accepts `--count-only` only with the `fields` format.
-    end: ({ count }) => void (isCountOnly && writeSoon(`${count}\n`)),
+    end: ({ count }) => void (isCountOnly && writeBuffered(`${count}\n`)),
   }),
 
   json: (): AnswerSink => {
     let before = ',"kvs":[';
     return {
-      begin: (header) => void writeSoon(`{"header":${jsonHeader(header)}`),
+      begin: (header) => void writeBuffered(`{"header":${jsonHeader(header)}`),
       add(found) {
-        writeSoon(before);
+        writeBuffered(before);
         before = ',';
         return writeJsonKey(found);
       },
       end({ more, count }) {
-        if (before === ',') writeSoon(']');
-        if (more) writeSoon(',"more":true');
-        writeSoon(count > 0 ? `,"count":${count}}\n` : '}\n');
+        if (before === ',') writeBuffered(']');
+        if (more) writeBuffered(',"more":true');
+        writeBuffered(count > 0 ? `,"count":${count}}\n` : '}\n');
       },
     };
   },
@@ -51,15 +51,15 @@ export const ANSWER_PRINTERS = {
     begin: () => {},
     add(found) {
       writeJsonKey(found);
-      return writeSoon('\n');
+      return writeBuffered('\n');
     },
-    end: ({ count }) => void (isCountOnly && writeSoon(`{"count":${count}}\n`)),
+    end: ({ count }) => void (isCountOnly && writeBuffered(`{"count":${count}}\n`)),
   }),
 
   fields: ({ isHex }): AnswerSink => ({
-    begin: (header) => void writeSoon(headerFields(header, { isHex })),
+    begin: (header) => void writeBuffered(headerFields(header, { isHex })),
     add: (found) => writeKeyFields(found, { isHex }),
-    end: ({ more, count }) => void writeSoon(`"More" : ${more}\n"Count" : ${count}\n`),
+    end: ({ more, count }) => void writeBuffered(`"More" : ${more}\n"Count" : ${count}\n`),
   }),
 
   table({ isCountOnly }, call) {

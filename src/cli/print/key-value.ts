@@ -1,7 +1,7 @@
 /** Streams a key and its value in etcdctl's formats. Every function returns false once stdout is closed. */
 import { escapeText } from '../../bytes/text/go-text.ts';
 import type { ShownKey } from '../../ops/inspect/kv/shown-key.ts';
-import { writeSoon } from '../output.ts';
+import { writeBuffered } from '../output.ts';
 import { GoQuoter, hexText } from './go-text.ts';
 
 export interface HexOption {
@@ -24,11 +24,11 @@ export function writeSimpleKey(
 ): boolean {
   const shown = (bytes: Uint8Array): string | Uint8Array => (isHex ? hexText(bytes) : bytes);
   if (!isValueOnly) {
-    writeSoon(shown(keyBytes(key)));
-    writeSoon('\n');
+    writeBuffered(shown(keyBytes(key)));
+    writeBuffered('\n');
   }
-  for (const part of value) writeSoon(shown(part));
-  return writeSoon('\n');
+  for (const part of value) writeBuffered(shown(part));
+  return writeBuffered('\n');
 }
 
 /** Writes an mvccpb.KeyValue as `encoding/json` does: bytes in base64, zero fields omitted. */
@@ -39,22 +39,22 @@ export function writeJsonKey(shown: ShownKey): boolean {
   if (modRevision > 0) head += `,"mod_revision":${modRevision}`;
   if (version > 0) head += `,"version":${version}`;
   if (valueSize > 0) {
-    writeSoon(`${head},"value":"`);
-    for (const part of value) writeSoon(base64(part));
+    writeBuffered(`${head},"value":"`);
+    for (const part of value) writeBuffered(base64(part));
     head = '"';
   }
-  return writeSoon(lease === 0n ? `${head}}` : `${head},"lease":${lease}}`);
+  return writeBuffered(lease === 0n ? `${head}}` : `${head},"lease":${lease}}`);
 }
 
 /** Writes one `"Key" : "a"` line per field, with `prefix` before each name. */
 export function writeKeyFields(shown: ShownKey, { isHex }: HexOption, prefix = ''): boolean {
   const { key, createRevision, modRevision, version, value, lease } = shown;
-  writeSoon(
+  writeBuffered(
     `"${prefix}Key" : "${escapeText(keyBytes(key))}"\n"${prefix}CreateRevision" : ${createRevision}\n` +
       `"${prefix}ModRevision" : ${modRevision}\n"${prefix}Version" : ${version}\n"${prefix}Value" : "`,
   );
   const quoter = new GoQuoter();
-  for (const part of value) writeSoon(quoter.add(part));
+  for (const part of value) writeBuffered(quoter.add(part));
   const shownLease = isHex ? lease.toString(16).padStart(16, '0') : lease;
-  return writeSoon(`${quoter.end()}"\n"${prefix}Lease" : ${shownLease}\n`);
+  return writeBuffered(`${quoter.end()}"\n"${prefix}Lease" : ${shownLease}\n`);
 }

@@ -3,7 +3,7 @@
  * `table` format takes its column widths from the first entries.
  */
 import type { CommandCall } from '../command.ts';
-import { writeSoon } from '../output.ts';
+import { writeBuffered } from '../output.ts';
 import { terminalOf } from '../terminal.ts';
 import { Columns } from './columns.ts';
 import { printFields } from './fields.ts';
@@ -53,20 +53,20 @@ const PRINTERS: Record<Format, Opener> = {
 };
 
 function linesOf(print: (entry: ReportEntry) => string): ListPrinter {
-  return { add: (entry) => writeSoon(print(entry)), end: () => {} };
+  return { add: (entry) => writeBuffered(print(entry)), end: () => {} };
 }
 
 class JsonList implements ListPrinter {
   #before = '[';
 
   add(entry: ReportEntry): boolean {
-    const isRead = writeSoon(`${this.#before}${encodeJson(entryValue(entry))}`);
+    const isRead = writeBuffered(`${this.#before}${encodeJson(entryValue(entry))}`);
     this.#before = ',\n';
     return isRead;
   }
 
   end(): void {
-    writeSoon(this.#before === '[' ? '[]\n' : ']\n');
+    writeBuffered(this.#before === '[' ? '[]\n' : ']\n');
   }
 }
 
@@ -80,7 +80,7 @@ class TableList implements ListPrinter {
   }
 
   add(entry: ReportEntry): boolean {
-    if (this.#table) return writeSoon(this.#table.row(entry));
+    if (this.#table) return writeBuffered(this.#table.row(entry));
     return this.#waiting.push(entry) < MEASURED_ENTRIES || this.#begin();
   }
 
@@ -89,13 +89,13 @@ class TableList implements ListPrinter {
     this.#table = table;
     const text = table.head() + this.#waiting.map((entry) => table.row(entry)).join('');
     this.#waiting = [];
-    return writeSoon(text);
+    return writeBuffered(text);
   }
 
   /** Finishes the table. An empty list prints nothing, because the columns are taken from the entries. */
   end(): void {
     if (!this.#table && this.#waiting.length === 0) return;
     if (!this.#table) this.#begin();
-    writeSoon(this.#table!.foot());
+    writeBuffered(this.#table!.foot());
   }
 }

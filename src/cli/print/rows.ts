@@ -1,7 +1,7 @@
 /** Prints lists whose `simple` format must match another tool. The other formats are our own. */
 import { isUtf8 } from 'node:buffer';
 import type { CommandCall } from '../command.ts';
-import { writeOut, writeSoon } from '../output.ts';
+import { writeOut, writeBuffered } from '../output.ts';
 import { openList } from './list.ts';
 import { choosePrinter, formatOf } from './printer.ts';
 import type { ReportEntry } from './report.ts';
@@ -45,11 +45,11 @@ export function chooseRowPrinter<T>(
 function writeParts(parts: Parts): boolean {
   let isRead = true;
   for (const part of parts) {
-    if (typeof part === 'string') isRead = writeSoon(part);
-    else if (isUtf8(part)) isRead = writeSoon(Buffer.from(part).toString('utf8'));
+    if (typeof part === 'string') isRead = writeBuffered(part);
+    else if (isUtf8(part)) isRead = writeBuffered(Buffer.from(part).toString('utf8'));
     else {
       writeOut(part);
-      isRead = writeSoon('');
+      isRead = writeBuffered('');
     }
     if (!isRead) return false;
   }

@@ -128,7 +128,7 @@ function writeRequest(content: EntryContent, write: TextSink): void {
       const { change } = content;
       if (!change) return;
       const type = confChange.fields['type']!.names?.[change.type] ?? change.type;
-      const fields = { type, nodeId: formatId(change.nodeId), member: memberOf(change.context) };
+      const fields = { type, nodeId: formatId(change.nodeId), member: parseChangeContext(change.context) };
       return write(`,"change":${stringifyJson(fields)}`);
     }
     default:
@@ -136,7 +136,7 @@ function writeRequest(content: EntryContent, write: TextSink): void {
 }
 
 /** Parses the JSON context of a configuration change, preserving 64-bit ids. */
-function memberOf(context: Uint8Array | undefined): JsonInput | undefined {
+function parseChangeContext(context: Uint8Array | undefined): JsonInput | undefined {
   if (context === undefined || context.length === 0) return undefined;
   try {
     return parseJson(context);

@@ -30,9 +30,9 @@ export async function serveWith(start: StartServer, call: CommandCall): Promise<
   try {
     const server = await start(config, { log, disk: realDisk(), signal: stop.signal });
     announce(server, config, log);
-    const tell = (state: NotifyState): Promise<void> => tellSupervisor(state, call.environment, log);
-    await tell('READY=1');
-    await untilStopped(server, { stop, graceMs: settings.duration('shutdown-timeout')!, log, tell });
+    const notice = (state: NotifyState): Promise<void> => tellSupervisor(state, call.environment, log);
+    await notice('READY=1');
+    await untilStopped(server, { stop, graceMs: settings.duration('shutdown-timeout')!, log, notice });
   } catch (error) {
     const { target } = config;
     throw advised(error, target.kind === 'member' ? target.dataDir : target.path);
@@ -101,14 +101,14 @@ interface Stopping {
   stop: StopSignal;
   graceMs: number;
   log: ServerLog;
-  tell: (state: NotifyState) => Promise<void>;
+  notice: (state: NotifyState) => Promise<void>;
 }
 
-async function untilStopped(server: RunningServer, { stop, graceMs, log, tell }: Stopping): Promise<void> {
+async function untilStopped(server: RunningServer, { stop, graceMs, log, notice }: Stopping): Promise<void> {
   const signal = await Promise.race([server.done, stop.arrived]);
   if (signal === undefined) return;
   log.info({ signal: GO_NAMES[signal] ?? signal }, 'received signal; shutting down');
-  const told = tell('STOPPING=1');
+  const told = notice('STOPPING=1');
   await server.stop(graceMs);
   await told;
 }

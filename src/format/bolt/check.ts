@@ -58,7 +58,9 @@ export class ChildBounds implements KeyBounds {
     return this.index + 1 < this.branch.count ? this.branch.branchKey(this.index + 1) : this.range.high;
   }
 
-  /** Returns whether the keys of a non-empty leaf are within two keys of the branch. Always false for the last child. */
+  /**
+   * Returns whether the keys of a non-empty leaf are within two keys of the branch. Always false for the last child.
+   */
   encloses(leaf: Page): boolean {
     const { index } = this;
     if (index + 1 >= this.branch.count) return false;

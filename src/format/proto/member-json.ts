@@ -27,13 +27,13 @@ const utf8 = new TextEncoder();
 
 /** Decodes a row of the `members` bucket. Like Go, it ignores unknown fields. Throws `json.malformed`. */
 export function decodeMember(bytes: Uint8Array, where: Where = {}): Member {
-  return memberOf(decodeObject(bytes, where), where);
+  return memberFromJson(decodeObject(bytes, where), where);
 }
 
 /** Decodes the context of a ConfChange. See {@link encodeMember}. */
 export function decodeMemberChange(bytes: Uint8Array, where: Where = {}): MemberChange {
   const object = decodeObject(bytes, where);
-  return { ...memberOf(object, where), isPromote: flagOf(object, 'isPromote', where) };
+  return { ...memberFromJson(object, where), isPromote: flagOf(object, 'isPromote', where) };
 }
 
 /** Encodes a row of `members` or the context of a ConfChange. An empty list of peer URLs is written as null. */
@@ -101,7 +101,7 @@ function malformed(expected: string, found: JsonValue | undefined, where: Where)
   throw new CorruptError('json.malformed', `JSON: expected ${expected}, found ${shown}`, { where });
 }
 
-function memberOf(object: JsonObject, where: Where): Member {
+function memberFromJson(object: JsonObject, where: Where): Member {
   return {
     id: idOf(object['id'], { ...where, field: 'id' }),
     ...raftAttributesOf(object, where),

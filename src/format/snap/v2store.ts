@@ -68,7 +68,7 @@ function storeOf(value: JsonValue, where: Where): DecodedV2Store {
   const version = childOf(cluster, 'version')?.['Value'];
   const currentIndex = value['CurrentIndex'];
   return {
-    members: entriesOf(childOf(cluster, 'members')).map(([id, node]) => memberOf(id, node, where)),
+    members: entriesOf(childOf(cluster, 'members')).map(([id, node]) => memberFromNode(id, node, where)),
     removedMembers: entriesOf(childOf(cluster, 'removed_members')).map(([id]) => idOf(id, where)),
     ...(typeof version === 'string' ? { clusterVersion: version } : {}),
     customPaths: customPaths(root),
@@ -98,7 +98,7 @@ function idOf(text: string, where: Where): bigint {
   return id;
 }
 
-function memberOf(id: string, node: JsonObject, where: Where): Member {
+function memberFromNode(id: string, node: JsonObject, where: Where): Member {
   const raft = childOf(node, 'raftAttributes')?.['Value'];
   if (typeof raft !== 'string') throw malformed(`member ${id} has no raftAttributes`, where);
   const published = childOf(node, 'attributes')?.['Value'];

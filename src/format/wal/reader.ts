@@ -34,7 +34,7 @@ export interface Position {
 }
 
 /** An event in WAL order. `data` is a view, valid until the next event. */
-export type LogEvent =
+export type WalEvent =
   | { kind: 'metadata'; metadata: Metadata; at: Position }
   | {
       kind: 'entry';
@@ -57,7 +57,7 @@ export type LogEvent =
   | { kind: 'record'; record: WalRecord; isCutOff: boolean; at: Position };
 
 /** The end of the WAL, where a writer would append. */
-export interface LogEnd extends SegmentEnd {
+export interface WalEnd extends SegmentEnd {
   file: string;
   crc: number;
   /** Number of intact records after a torn one. Truncating the tail loses them. */
@@ -109,13 +109,13 @@ export function listSegments(directory: string): { segments: Segment[]; others: 
 }
 
 /** Reads a sequence of segments once. The fields are complete after `events()` has been iterated to the end. */
-export class LogReader {
+export class WalReader {
   readonly #segments: readonly Segment[];
   readonly #options: LogOptions;
   #path = '';
   /** CRC that the next segment must start with; 0 if unknown. */
   #crc = 0;
-  #truncate: LogEvent | undefined;
+  #truncate: WalEvent | undefined;
   #isStartSeen = false;
   /** Read buffer that the next reader can reuse when this one has finished. */
   window: Uint8Array | undefined;
@@ -132,7 +132,7 @@ export class LogReader {
   lastTerm = 0;
   /** Number of entries delivered, including those replaced later. */
   entryCount = 0;
-  end: LogEnd | undefined;
+  end: WalEnd | undefined;
 
   constructor(segments: readonly Segment[], options: LogOptions = {}) {
     this.#segments = segments;
@@ -141,13 +141,13 @@ export class LogReader {
     if (options.start) this.lastIndex = options.start.index;
   }
 
-  *events(): Generator<LogEvent, void> {
+  *events(): Generator<WalEvent, void> {
     this.#checkSequence();
     for (const segment of this.#segments) yield* this.#open(segment);
     this.#checkWhole();
   }
 
-  *#open(segment: Segment): Generator<LogEvent, void> {
+  *#open(segment: Segment): Generator<WalEvent, void> {
     this.#path = segment.path;
     const source = segment.open();
     try {
@@ -164,7 +164,7 @@ export class LogReader {
   }
 
   /** Reads one segment. Returns the CRC that the next segment must start with, or 0 if unknown. */
-  *#segment(source: Source, crc: number, isLast: boolean): Generator<LogEvent, number> {
+  *#segment(source: Source, crc: number, isLast: boolean): Generator<WalEvent, number> {
     const tally = new SegmentTally(source.size);
     let reader = new SegmentReader(source, { crc, window: this.window });
     for (;;) {
@@ -240,7 +240,7 @@ export class LogReader {
     });
   }
 
-  #record(record: WalRecord): LogEvent | undefined {
+  #record(record: WalRecord): WalEvent | undefined {
     const at = { file: this.#path, offset: record.offset };
     if (record.fault) {
       this.#damage(record.fault.code, record.fault.message, at);
@@ -278,7 +278,7 @@ export class LogReader {
     }
   }
 
-  #entry(record: WalRecord, at: Position): LogEvent | undefined {
+  #entry(record: WalRecord, at: Position): WalEvent | undefined {
     const entry = quickEntry(record.data) ?? this.#decode(entryMessage, record, at);
     if (!entry) return undefined;
     const { term, index, type, data = NOTHING } = entry;
@@ -300,14 +300,14 @@ export class LogReader {
     return { kind: 'entry', term, index, type, data, isVerified: record.isVerified, at };
   }
 
-  #state(record: WalRecord, at: Position): LogEvent | undefined {
+  #state(record: WalRecord, at: Position): WalEvent | undefined {
     const state = this.#decode(hardState, record, at);
     if (!state) return undefined;
     this.state = state;
     return { kind: 'state', state, at };
   }
 
-  #metadata(record: WalRecord, at: Position): LogEvent | undefined {
+  #metadata(record: WalRecord, at: Position): WalEvent | undefined {
     const metadata = this.#decode(metadataMessage, record, at);
     if (!metadata) return undefined;
     this.metadata ??= metadata;
@@ -321,7 +321,7 @@ export class LogReader {
     return { kind: 'metadata', metadata, at };
   }
 
-  #snapshot(record: WalRecord, at: Position): LogEvent | undefined {
+  #snapshot(record: WalRecord, at: Position): WalEvent | undefined {
     const snapshot = this.#decode(snapshotMessage, record, at);
     if (!snapshot) return undefined;
     this.snapshots.push({ snapshot, at });

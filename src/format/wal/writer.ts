@@ -36,7 +36,7 @@ interface NewSegment {
   zeros: Zeros;
 }
 
-/** The append position in an existing segment, taken from a `LogEnd`. */
+/** The append position in an existing segment, taken from a `WalEnd`. */
 interface ExistingSegment {
   offset: number;
   crc: number;

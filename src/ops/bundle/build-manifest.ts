@@ -14,7 +14,7 @@ import { CorruptError, ToolError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
-import { type Input, recognise } from '../../member/paths.ts';
+import { type InputPaths, recognise } from '../../member/paths.ts';
 import { readSmallState } from '../../member/schema-reader.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Context } from '../context.ts';
@@ -30,7 +30,7 @@ import {
   type Manifest,
 } from './manifest.ts';
 
-export interface SurveyOptions {
+export interface ManifestOptions {
   path: string;
   walDir?: string | undefined;
   /** Name of the input in messages. It differs from `path` if `path` is a temporary copy. */
@@ -46,18 +46,18 @@ export interface SurveyOptions {
 }
 
 /** A part, and the file it is read from. */
-export interface SurveyedPart extends BundlePart {
+export interface HashedPart extends BundlePart {
   path: string;
 }
 
-export interface Survey {
+export interface BundleContents {
   manifest: Manifest;
-  parts: SurveyedPart[];
-  input: Input;
+  parts: HashedPart[];
+  input: InputPaths;
 }
 
 /** Verifies the input and builds the manifest. Throws `CorruptError` on damage, unless `acceptsDamage` is set. */
-export async function survey(options: SurveyOptions, context: Context): Promise<Survey> {
+export async function buildManifest(options: ManifestOptions, context: Context): Promise<BundleContents> {
   const { path, walDir, cuts, opened } = options;
   const input = opened?.files ?? recognise(path, { walDir });
   const pacer = new Pacer({ signal: context.signal });
@@ -100,16 +100,16 @@ export async function survey(options: SurveyOptions, context: Context): Promise<
   }
 }
 
-function kindOf({ kind }: Input, isRunning: boolean): BundleKind {
+function kindOf({ kind }: InputPaths, isRunning: boolean): BundleKind {
   if (kind === 'backup' || kind === 'database') return kind;
   return isRunning ? 'running member' : 'member';
 }
 
-type ChosenFile = Pick<SurveyedPart, 'name' | 'path'>;
+type ChosenFile = Pick<HashedPart, 'name' | 'path'>;
 
 /** Returns the files in bundle order: database, snapshots, WAL. */
 async function chooseFiles(
-  { kind, database, memberDir, walDir }: Input,
+  { kind, database, memberDir, walDir }: InputPaths,
   consistentIndex: number | undefined,
   pacer: Pacer,
 ): Promise<{ files: ChosenFile[]; log: LogFacts | undefined }> {
@@ -130,20 +130,20 @@ async function chooseFiles(
 
 /** Hashes files one after another. Calling `stop` cancels the hashing without reporting an error. */
 class Hashing {
-  readonly parts: Promise<SurveyedPart[]>;
+  readonly parts: Promise<HashedPart[]>;
   /** Latest mtime of the files. */
   newestMs = 0;
   #pending: PendingDigest | undefined;
   #isStopped = false;
 
-  constructor(files: readonly ChosenFile[], cuts: SurveyOptions['cuts']) {
+  constructor(files: readonly ChosenFile[], cuts: ManifestOptions['cuts']) {
     this.parts = this.#run(files, cuts);
     // Avoids an unhandled rejection if the check fails before this promise is awaited.
     this.parts.catch(() => {});
   }
 
-  async #run(files: readonly ChosenFile[], cuts: SurveyOptions['cuts']): Promise<SurveyedPart[]> {
-    const parts: SurveyedPart[] = [];
+  async #run(files: readonly ChosenFile[], cuts: ManifestOptions['cuts']): Promise<HashedPart[]> {
+    const parts: HashedPart[] = [];
     for (const { name, path } of files) {
       const source = openFile(path);
       source.close();
@@ -164,7 +164,7 @@ class Hashing {
 }
 
 async function check(
-  { path, walDir, name, opened }: SurveyOptions,
+  { path, walDir, name, opened }: ManifestOptions,
   { signal, progress }: Context,
 ): Promise<VerifyReport> {
   const report = await verify(path, {
@@ -183,7 +183,7 @@ async function check(
 
 function damageOf(
   { findings }: VerifyReport,
-  { path, walDir, cuts, name, acceptsDamage }: SurveyOptions,
+  { path, walDir, cuts, name, acceptsDamage }: ManifestOptions,
 ): BundleDamage[] {
   const damage = findings.filter(({ severity }) => severity !== 'note');
   const [first] = damage;

@@ -26,7 +26,12 @@ import { levelDatabaseOf, levelLockOf } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
 import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
-import { type Survey, survey, type SurveyedPart, type SurveyOptions } from './build-manifest.ts';
+import {
+  type BundleContents,
+  buildManifest,
+  type HashedPart,
+  type ManifestOptions,
+} from './build-manifest.ts';
 import { deliver, type Destination } from './delivery.ts';
 import { errorWithGivenNames } from './given-names.ts';
 import { linkLooseFiles } from './loose-files.ts';
@@ -98,22 +103,22 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       ? await copyFrom(server, path, options.walDir, { scratch, context })
       : stopped(opened?.path ?? linked?.path ?? source, opened?.walDir ?? options.walDir, source);
     const { acceptsDamage = false, madeWith, madeAt } = options;
-    const surveyed = await survey(
+    const contents = await buildManifest(
       { ...input, name: source, acceptsDamage, opened, madeWith, madeAt },
       context,
     );
-    if (container === 'db.gz') assertNothingLost(surveyed.manifest, source);
-    const fingerprint = fingerprintOf(surveyed.input);
-    const files = filesOf(surveyed, container, context);
+    if (container === 'db.gz') assertNothingLost(contents.manifest, source);
+    const fingerprint = fingerprintOf(contents.input);
+    const files = filesOf(contents, container, context);
     const content = {
       async send(write: Write) {
         await writeArchive(files, container, write);
-        if (fingerprintOf(surveyed.input) !== fingerprint) throw changed(source);
+        if (fingerprintOf(contents.input) !== fingerprint) throw changed(source);
       },
-      prove: (file: string) => assertReadsBack(file, files, context.signal),
+      verify: (file: string) => assertReadsBack(file, files, context.signal),
     };
     const written = await deliver(to, content, context);
-    return { source, manifest: surveyed.manifest, container, ...written, tookMs: performance.now() - began };
+    return { source, manifest: contents.manifest, container, ...written, tookMs: performance.now() - began };
   } catch (error) {
     throw errorWithGivenNames(error, linked?.names ?? (server ? [[scratch, source]] : []));
   } finally {
@@ -134,7 +139,7 @@ function clear(scratch: string, { disk, log }: Context): void {
   }
 }
 
-type Given = Pick<SurveyOptions, 'path' | 'walDir' | 'cuts'>;
+type Given = Pick<ManifestOptions, 'path' | 'walDir' | 'cuts'>;
 
 function stopped(path: string, walDir: string | undefined, source: string): Given {
   const { database, memberDir } = recognise(path, { walDir });
@@ -185,7 +190,7 @@ type BundledFile = ArchiveFile & ExpectedPart;
 
 /** Returns the files of the bundle in order. `db.gz` has no manifest. */
 function filesOf(
-  { manifest, parts }: Survey,
+  { manifest, parts }: BundleContents,
   container: Container,
   { signal, progress }: Context,
 ): BundledFile[] {
@@ -210,7 +215,7 @@ const CHUNK_SIZE = 256 << 10;
 
 /** Yields the content of a part. Throws `backup.changing` if it no longer matches the manifest. */
 async function* readPart(
-  { path, sizeBytes, sha256 }: SurveyedPart,
+  { path, sizeBytes, sha256 }: HashedPart,
   pacer: Pacer,
   tally: { done: number; total: number },
 ): AsyncGenerator<Uint8Array, void> {

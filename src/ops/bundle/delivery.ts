@@ -19,7 +19,7 @@ interface FileDestination {
 
 export type Destination = FileDestination | { command: string } | { write: Write };
 
-interface Taker {
+interface ArchiveSink {
   write: Write;
   /** Completes the output. Throws unless all bytes were delivered. */
   finish(sha256: Buffer): Promise<void>;
@@ -30,39 +30,39 @@ interface Taker {
 interface Content {
   send: (write: Write) => Promise<void>;
   /** Throws unless the staged file at `path` holds the content that was sent. */
-  prove: (path: string) => Promise<void>;
+  verify: (path: string) => Promise<void>;
 }
 
 /** Opens the destination, sends it the content, and closes it. */
 export async function deliver(
   to: Destination,
-  { send, prove }: Content,
+  { send, verify }: Content,
   context: Context,
 ): Promise<{ sizeBytes: number; sha256: Buffer }> {
-  const taker = takerOf(to, prove, context);
+  const sink = sinkFor(to, verify, context);
   const hash = createHash('sha256');
   let sizeBytes = 0;
   try {
     await send((bytes) => {
       hash.update(bytes);
       sizeBytes += bytes.length;
-      return taker.write(bytes);
+      return sink.write(bytes);
     });
     const sha256 = hash.digest();
-    await taker.finish(sha256);
+    await sink.finish(sha256);
     return { sizeBytes, sha256 };
   } finally {
-    await taker.discard();
+    await sink.discard();
   }
 }
 
-function takerOf(to: Destination, prove: Content['prove'], context: Context): Taker {
-  if ('file' in to) return fileTaker(to, prove, context);
+function sinkFor(to: Destination, verify: Content['verify'], context: Context): ArchiveSink {
+  if ('file' in to) return fileSink(to, verify, context);
   if ('command' in to) return new CommandInput(to.command, context);
   return { write: to.write, finish: async () => {}, discard: async () => {} };
 }
 
-function fileTaker(to: FileDestination, prove: Content['prove'], { disk }: Context): Taker {
+function fileSink(to: FileDestination, verify: Content['verify'], { disk }: Context): ArchiveSink {
   const { file: path, mode = BUNDLE_MODE, canReplace } = to;
   const staged = stageFile(disk, path, { mode });
   let size = 0;
@@ -80,7 +80,7 @@ function fileTaker(to: FileDestination, prove: Content['prove'], { disk }: Conte
           hint: 'write to another disk: this disk or the memory is faulty',
         });
       }
-      await prove(staged.temporary);
+      await verify(staged.temporary);
       if (canReplace) staged.commit();
       else staged.commitNew();
     },

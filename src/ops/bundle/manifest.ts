@@ -40,7 +40,7 @@ export interface BundleDamage {
 }
 
 /** The range of WAL entries, excluding overwritten ones. */
-export interface LogRange {
+export interface WalRange {
   firstIndex: number;
   firstTerm: number;
   lastIndex: number;
@@ -75,7 +75,7 @@ export interface Manifest {
   consistentIndex: number | undefined;
   hashKv: BundleHash | undefined;
   /** Range of the WAL entries. Undefined if there is no WAL or it has no entries. */
-  log: LogRange | undefined;
+  log: WalRange | undefined;
   /** Time at which the state was written, in ISO 8601. */
   takenAt: string;
   /** Program and version, such as `etcdkit 0.1.0`. */
@@ -164,7 +164,7 @@ const MANIFEST = record<Manifest>(
       revision: count,
       compactRevision: integerFrom(-1),
     }),
-    log: record<LogRange>({
+    log: record<WalRange>({
       firstIndex: count,
       firstTerm: count,
       lastIndex: count,

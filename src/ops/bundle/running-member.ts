@@ -12,7 +12,7 @@ import type { EndpointOptions } from '../../client/with-client.ts';
 import { CorruptError, type ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
-import { highestIndex, listSegments, type LogEnd, LogReader, type Segment } from '../../format/wal/reader.ts';
+import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { readSmallState } from '../../member/schema-reader.ts';
 import type { Context } from '../context.ts';
@@ -59,7 +59,7 @@ export async function copyRunningMember(
   const to = { snapDir: join(memberDir, 'snap'), walDir: join(memberDir, 'wal') };
   for (const path of [target, memberDir, to.snapDir]) disk.makeDirectory(path, DIRECTORY_MODE);
   const database = join(to.snapDir, 'db');
-  const memberId = memberOf(listSegments(walDir).segments);
+  const memberId = readMemberId(listSegments(walDir).segments);
   await fetchDatabase({ ...server, memberId }, { path: database, hasTrailer: false }, context);
   const consistentIndex = readSmallState(database)?.consistentIndex ?? 0;
   for (let left = TRIES; ; left--) {
@@ -77,20 +77,20 @@ export async function copyRunningMember(
 }
 
 /** Returns the member id in the WAL's metadata. */
-function memberOf(segments: readonly Segment[]): bigint | undefined {
-  const reader = new LogReader(segments.slice(-1), { findings: () => {} });
+function readMemberId(segments: readonly Segment[]): bigint | undefined {
+  const reader = new WalReader(segments.slice(-1), { findings: () => {} });
   for (const _ of reader.events()) if (reader.metadata) break;
   return reader.metadata?.nodeId;
 }
 
-interface LogPlace {
+interface WalPosition {
   snapDir: string;
   walDir: string;
 }
 
 async function copyLog(
-  from: LogPlace,
-  to: LogPlace,
+  from: WalPosition,
+  to: WalPosition,
   consistentIndex: number,
   context: Context,
 ): Promise<Map<string, BundleCut>> {
@@ -131,7 +131,7 @@ function assertReaches({ reader, damage }: LogFacts, index: number, walDir: stri
   });
 }
 
-const END_REASONS: Record<LogEnd['verdict'], string> = {
+const END_REASONS: Record<WalEnd['verdict'], string> = {
   end: 'written since',
   preallocated: 'preallocated',
   torn: 'the last write was not whole',

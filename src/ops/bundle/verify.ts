@@ -115,7 +115,7 @@ class BundleCheck {
     const failures = await this.#unpack();
     const sizeBytes = this.#archive.parts.reduce((sum, part) => sum + part.sizeBytes, 0);
     if (this.#archive.databases.some((part) => part.sizeBytes >= LOGGED_BYTES_MIN))
-      this.#context.tell?.(`${this.#path}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
+      this.#context.notice?.(`${this.#path}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
     for (const one of failures) this.#sink(findingOf(one, 'fatal'));
     const [failure] = failures;
     const manifest = readManifest(this.#archive.manifest, this.#sink);

@@ -62,7 +62,10 @@ export interface RestoreKeysReport {
   missed: Array<{ key: Uint8Array; reason: MissReason }>;
 }
 
-/** Restores the keys. The caller must check `missed`. Throws `CorruptError` before any write if the file is damaged, and `rpc.status`. */
+/**
+ * Restores the keys. The caller must check `missed`. Throws `CorruptError` before any write if the file is damaged, and
+ * `rpc.status`.
+ */
 export async function restoreKeys(
   path: string,
   options: RestoreKeysOptions,
@@ -73,7 +76,7 @@ export async function restoreKeys(
   const { walDir, revision, until, range } = options;
   // The notes name the WAL entries that were skipped. Damage is rejected below.
   const report = ({ severity, message }: Finding): void => {
-    if (severity === 'note') context.tell?.(`Note: ${message}`);
+    if (severity === 'note') context.notice?.(`Note: ${message}`);
   };
   return await readState(path, { walDir, revision, until, report }, context, async (state) => {
     const pacer = new Pacer({ signal });

@@ -43,7 +43,7 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   });
   try {
     const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
-    for (const line of state ? describeReplay(state.replay) : []) context.tell?.(`${path}: ${line}`);
+    for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
     const leaves = state
       ? new GatheredLeaves(state.rows, { name: path, buckets: BUCKETS })
       : base.database.bolt;

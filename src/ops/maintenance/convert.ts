@@ -3,7 +3,7 @@
  * verified and then renamed.
  */
 import { basename, join } from 'node:path';
-import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/disk/ownership.ts';
+import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
@@ -55,7 +55,7 @@ export interface ConvertReport extends Converted {
   tookMs: number;
 }
 
-interface Input {
+interface InputPaths {
   isUnpacked: boolean;
   engine: MaintenanceEngine;
   database: string;
@@ -100,7 +100,7 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
   }
 }
 
-function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): Input {
+function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): InputPaths {
   if (database === path && walDir !== undefined)
     throw new UsageError('usage', `${path} is a single database and has no WAL`, {
       hint: 'give the data directory to convert a member',
@@ -116,7 +116,7 @@ function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): Input {
 type Result = Omit<ConvertReport, 'path' | 'output' | 'from' | 'to' | 'tookMs'>;
 
 async function convertFile(
-  input: Input,
+  input: InputPaths,
   { output, to }: ConvertOptions,
   context: Context,
   pacer: Pacer,
@@ -135,7 +135,7 @@ async function convertFile(
 }
 
 async function convertMember(
-  input: Input & { member: DataDir },
+  input: InputPaths & { member: DataDir },
   options: ConvertOptions,
   context: Context,
   pacer: Pacer,
@@ -151,7 +151,7 @@ async function convertMember(
   const fingerprint = fingerprintOf(around);
   const staged: StagedDirectory[] = [];
   try {
-    const owner = ownerOfHeir(input.isUnpacked ? undefined : member.memberPath, options.output);
+    const owner = inheritedOwner(input.isUnpacked ? undefined : member.memberPath, options.output);
     const disk = ownedDisk(context.disk, owner);
     const memberDir = join(options.output, MEMBER_DIRECTORY);
     // Commit the WAL before the database, because a directory that has a database looks complete.
@@ -198,7 +198,7 @@ function assertNothingReceived({ entries }: DataDir): void {
 }
 
 async function convertDatabase(
-  { engine, database }: Input,
+  { engine, database }: InputPaths,
   { path, target }: { path: string; target: DatabaseTarget },
   pacer: Pacer,
 ): Promise<Result> {

@@ -31,7 +31,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
-import { KeyValues } from '../../store/mvcc/key-values.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import { boltTarget } from '../../store/new-file.ts';
 import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
@@ -243,7 +243,7 @@ async function change(
   Pick<EditReport, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'appliedIndex' | 'revision'>
 > {
   const schema = decodeSchema(schemaRows(rows), { file: source.name });
-  const keys = await KeyValues.open(rows, pacer);
+  const keys = await MvccStore.open(rows, pacer);
   keys.pending?.finish();
   const applier = new Applier(rows, keys, { hasTerm: schema.term !== undefined });
   const revisionBefore = keys.revision;

@@ -16,7 +16,7 @@ import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '
 import { listSegments, type Segment } from '../../format/wal/reader.ts';
 import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
 import { EffectiveWal } from '../../member/effective-wal.ts';
-import { type MemberLog, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
+import { type MemberWal, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import {
@@ -206,7 +206,7 @@ function assertUnlocked(path: string): void {
 async function write(
   plan: MigrationPlan,
   job: Job,
-  log: MemberLog,
+  log: MemberWal,
   options: MigrateOptions,
   context: Context,
 ): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Disk, Owner } from '../../bytes/disk/disk.ts';
-import { ownedDisk, ownerOf, ownerOfHeir } from '../../bytes/disk/ownership.ts';
+import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, withVerify } from '../../check/advice.ts';
@@ -12,7 +12,7 @@ import { withFileCause } from '../../check/file-cause.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import { openRemnant } from '../../input/damaged-input.ts';
+import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { recognise } from '../../member/paths.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
@@ -108,7 +108,7 @@ export async function restoreSnapshot(
   options: RestoreOptions,
   context: Context,
 ): Promise<RestoreReport> {
-  const open = options.acceptsLoss ? openRemnant : openInput;
+  const open = options.acceptsLoss ? openDamagedInput : openInput;
   using input = await open(path, { walDir: options.sourceWalDir }, context);
   return await input.finish(restoreOpened(input, options));
 }
@@ -147,7 +147,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   using recovered = await recoverTemporaryBackup(input, { ...options, target: firstTarget });
   const member = input.isUnpacked || !isDirectory(input.path) ? undefined : input.path;
   const owner =
-    options.owner ?? ('allMembers' in target ? undefined : ownerOfHeir(member, firstTarget.dataDir));
+    options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
   const original = options.until || isDirectory(input.path) ? input : undefined;
   const report = await restoreBackup(
     { path: recovered.output, original, members: original && (await readDirectoryMembers(original)) },

@@ -47,7 +47,7 @@ export async function verifySnapshot(
 
 /** Like `verifySnapshot`, for an input that is already open. */
 export function verifyOpened(input: OpenedInput, options: VerifySnapshotOptions = {}): Promise<VerifyReport> {
-  const onFinding = input.showing<Finding & { layer: Layer }>((finding) =>
+  const onFinding = input.withDisplayPathsFor<Finding & { layer: Layer }>((finding) =>
     options.onFinding?.(input.name, finding),
   );
   return check(input, options, onFinding).catch((error: unknown) =>

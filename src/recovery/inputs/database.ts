@@ -16,15 +16,15 @@ import type { RecordOrigin } from '../pages/found-record.ts';
 import { findMisplacedMeta, guessPageSize, ignoreDamage, scanRoots } from '../pages/page-scan.ts';
 import { readLeaves, type TreeLeaves } from '../pages/tree-leaves.ts';
 import { readStateTree, type StateTree } from '../pages/tree.ts';
-import type { SurvivingWal } from './merged-wal.ts';
+import type { InputWal } from './merged-wal.ts';
 
 /** The WAL of the directory that holds a database. */
 export interface OwnWal {
-  wal: SurvivingWal | undefined;
+  wal: InputWal | undefined;
   walDir: string;
 }
 
-export class SurvivingDatabase {
+export class InputDatabase {
   readonly name: string;
   /** The file. Reads fail on unreadable sectors. */
   readonly file: FileSource;
@@ -58,8 +58,8 @@ export class SurvivingDatabase {
   }
 
   /** Opens the file and reads its small buckets. The caller closes it. */
-  static async open(path: string, member: OwnWal | undefined, pacer: Pacer): Promise<SurvivingDatabase> {
-    const database = new SurvivingDatabase(path, member);
+  static async open(path: string, member: OwnWal | undefined, pacer: Pacer): Promise<InputDatabase> {
+    const database = new InputDatabase(path, member);
     try {
       await database.#readTrees(pacer);
       await database.#findOrigin(pacer);

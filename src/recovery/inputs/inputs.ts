@@ -24,17 +24,17 @@ import { changedWhileRead } from '../../store/database.ts';
 import type { Origin } from '../../store/schema/origin.ts';
 import type { Loss } from '../losses.ts';
 import { differentHistories } from '../pages/record-set.ts';
-import { SurvivingDatabase } from './database.ts';
-import type { SurvivingWal } from './merged-wal.ts';
+import { InputDatabase } from './database.ts';
+import type { InputWal } from './merged-wal.ts';
 import { compareWals } from './shared-history.ts';
 
 /** Bytes after the last record that must be readable to show that no record follows. */
 const END_PROBE_BYTES = 8192;
 const RECEIVED_DATABASE = /^[0-9a-f]{16}\.snap\.db$/;
 
-export class Remains implements Disposable {
-  readonly databases: SurvivingDatabase[] = [];
-  readonly wals: SurvivingWal[] = [];
+export class RecoveryInputs implements Disposable {
+  readonly databases: InputDatabase[] = [];
+  readonly wals: InputWal[] = [];
   /** Highest index that the name of a raft snapshot shows to be committed. */
   snapshotIndex = 0;
   /** Damage that was found, for the operator. */
@@ -46,18 +46,18 @@ export class Remains implements Disposable {
   readonly #fingerprints: Array<{ name: string; isUnchanged: () => boolean }> = [];
 
   /** Reads every WAL, and the small buckets of every database. Throws `lock.held` if etcd is running on an input. */
-  static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<Remains> {
-    const remains = new Remains();
+  static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<RecoveryInputs> {
+    const recoveryInputs = new RecoveryInputs();
     try {
       // Ties are decided by name, so that the order of the arguments does not change the result.
       for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name)))
-        await remains.#add(input, pacer);
-      assertOneCluster(remains.wals);
-      assertOneLog(remains.wals);
-      remains.#setAsideDerived();
-      return remains;
+        await recoveryInputs.#add(input, pacer);
+      assertOneCluster(recoveryInputs.wals);
+      assertOneLog(recoveryInputs.wals);
+      recoveryInputs.#setAsideDerived();
+      return recoveryInputs;
     } catch (error) {
-      remains[Symbol.dispose]();
+      recoveryInputs[Symbol.dispose]();
       throw error;
     }
   }
@@ -121,7 +121,7 @@ export class Remains implements Disposable {
       assertStopped(path);
       if (path.endsWith(join('member', 'snap', 'db')))
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
-      const file = await SurvivingDatabase.open(path, undefined, pacer);
+      const file = await InputDatabase.open(path, undefined, pacer);
       this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });
       return void this.databases.push(file);
     }
@@ -141,18 +141,18 @@ export class Remains implements Disposable {
     this.#ends.push({ name, revision: undefined });
     const member = { wal, walDir };
     if (database === undefined) this.warnings.push(`${name} has no database`);
-    else this.databases.push(await SurvivingDatabase.open(database, member, pacer));
+    else this.databases.push(await InputDatabase.open(database, member, pacer));
     const snapDir = join(memberDir, 'snap');
     const v2 = wal && v2KeysOf({ name, snapDir, wal: wal.wal });
     if (v2) this.losses.push({ kind: 'bucket', message: `${v2}; etcd --force-new-cluster keeps them` });
     for (const file of listNames(snapDir)) {
       this.snapshotIndex = Math.max(this.snapshotIndex, parseSnapName(file)?.index ?? 0);
       if (RECEIVED_DATABASE.test(file))
-        this.databases.push(await SurvivingDatabase.open(join(snapDir, file), member, pacer));
+        this.databases.push(await InputDatabase.open(join(snapDir, file), member, pacer));
     }
   }
 
-  async #addWal(path: string, files: readonly Segment[], pacer: Pacer): Promise<SurvivingWal> {
+  async #addWal(path: string, files: readonly Segment[], pacer: Pacer): Promise<InputWal> {
     const sectors = files.map(() => new BadSectors());
     const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
     const findings: Finding[] = [];
@@ -194,10 +194,12 @@ function v2KeysOf(member: Parameters<typeof describeV2Keys>[0]): string | undefi
   }
 }
 
-/** Returns false only if every input is of a cluster with other member ids, as after a restore of the derived backup. */
+/**
+ * Returns false only if every input is of a cluster with other member ids, as after a restore of the derived backup.
+ */
 function hasOldHistory(
   { members, consistentIndex }: Origin,
-  { databases, wals }: Pick<Remains, 'databases' | 'wals'>,
+  { databases, wals }: Pick<RecoveryInputs, 'databases' | 'wals'>,
 ): boolean {
   const isOld = (id: bigint | undefined): boolean => id === undefined || members.includes(formatId(id));
   const hasOldWal = wals.some(({ wal }) => {
@@ -222,7 +224,7 @@ function endLossOf({ reader, isEndDamaged }: EffectiveWal, sectors: BadSectors):
   return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
 }
 
-function assertOneCluster(wals: readonly SurvivingWal[]): void {
+function assertOneCluster(wals: readonly InputWal[]): void {
   const named = wals.flatMap(({ path, wal }) =>
     wal.reader.metadata ? { path, ...wal.reader.metadata } : [],
   );
@@ -234,7 +236,7 @@ function assertOneCluster(wals: readonly SurvivingWal[]): void {
   });
 }
 
-function assertOneLog(wals: readonly SurvivingWal[]): void {
+function assertOneLog(wals: readonly InputWal[]): void {
   for (const [i, { path, wal }] of wals.entries()) {
     const other = wals.slice(i + 1).find((one) => compareWals(wal, one.wal) === 'different');
     if (other) throw differentHistories(path, other.path);

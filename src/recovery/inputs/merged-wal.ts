@@ -1,8 +1,8 @@
 /** Combines the intact entries of the WALs of one cluster, and decides which of them are committed. */
-import type { EffectiveWal, Stretch, WalEntry } from '../../member/effective-wal.ts';
+import type { EffectiveWal, EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 
 /** The WAL of one member. */
-export interface SurvivingWal {
+export interface InputWal {
   path: string;
   wal: EffectiveWal;
   /** The reason why entries may be missing at the end. */
@@ -22,34 +22,31 @@ export interface TailRule {
   keepsTail: boolean;
 }
 
-interface Held extends Stretch {
+interface InputSpan extends EntrySpan {
   owner: EffectiveWal;
 }
 
 export class MergedWal {
   /** Index of the last entry of the longest WAL, or 0. */
   readonly lastIndex: number;
-  /** Stretches, with the longest WAL first. As in raft, a later term counts more than a higher index. */
-  readonly #stretches: Held[];
+  /** Spans, with the longest WAL first. As in raft, a later term counts more than a higher index. */
+  readonly #spans: InputSpan[];
 
   /** `applied` holds the positions of the databases. An entry that a database has applied is committed. */
-  constructor(wals: readonly SurvivingWal[], applied: readonly AppliedPoint[]) {
-    const stretches = wals.flatMap(({ wal }) =>
-      wal.stretches().map((stretch) => ({ ...stretch, owner: wal })),
-    );
-    for (const stretch of stretches) {
+  constructor(wals: readonly InputWal[], applied: readonly AppliedPoint[]) {
+    const spans = wals.flatMap(({ wal }) => wal.spans().map((span) => ({ ...span, owner: wal })));
+    for (const span of spans) {
       for (const { index, term } of applied)
-        if (term !== undefined && stretch.termAt(index) === term)
-          stretch.commit = Math.max(stretch.commit, index);
+        if (term !== undefined && span.termAt(index) === term) span.commit = Math.max(span.commit, index);
     }
-    const lastTerm = (stretch: Stretch): number => stretch.termAt(stretch.lastIndex)!;
-    this.#stretches = stretches.sort((a, b) => lastTerm(b) - lastTerm(a) || b.lastIndex - a.lastIndex);
-    this.lastIndex = this.#stretches[0]?.lastIndex ?? 0;
+    const lastTerm = (span: EntrySpan): number => span.termAt(span.lastIndex)!;
+    this.#spans = spans.sort((a, b) => lastTerm(b) - lastTerm(a) || b.lastIndex - a.lastIndex);
+    this.lastIndex = this.#spans[0]?.lastIndex ?? 0;
   }
 
   /** Whether the entries begin with an empty store. The WAL of a restored member begins with the keys of a backup. */
   get isFromStart(): boolean {
-    const first = this.#stretches.filter(({ firstIndex }) => firstIndex === 1);
+    const first = this.#spans.filter(({ firstIndex }) => firstIndex === 1);
     return first.some(({ owner }) => owner.hasNormalEntry && !owner.isRestored);
   }
 
@@ -61,9 +58,9 @@ export class MergedWal {
   /** Yields the consecutive committed entries after `start`. The caller must apply each before it reads the next. */
   *entriesAfter(start: AppliedPoint, rule: TailRule): Generator<WalEntry> {
     for (let at = start, next = this.#next(at, rule); next; next = this.#next(at, rule)) {
-      const { stretch, upTo } = next;
-      yield* stretch.entries({ after: at.index, upTo });
-      at = { index: upTo, term: stretch.termAt(upTo) };
+      const { span, upTo } = next;
+      yield* span.entries({ after: at.index, upTo });
+      at = { index: upTo, term: span.termAt(upTo) };
     }
   }
 
@@ -73,11 +70,11 @@ export class MergedWal {
       const first = index + 1;
       const holding = this.#holding(first);
       const committed = holding.find(({ commit }) => commit >= first);
-      const stretch = committed ?? holding[0];
-      const starts = this.#stretches.map(({ firstIndex }) => firstIndex).filter((start) => start > first);
+      const span = committed ?? holding[0];
+      const starts = this.#spans.map(({ firstIndex }) => firstIndex).filter((start) => start > first);
       const beforeNext = starts.reduce((lowest, start) => Math.min(lowest, start - 1), upTo);
-      const end = Math.min(upTo, committed?.commit ?? Math.min(beforeNext, stretch?.lastIndex ?? upTo));
-      if (stretch) yield* stretch.entries({ after: index, upTo: end });
+      const end = Math.min(upTo, committed?.commit ?? Math.min(beforeNext, span?.lastIndex ?? upTo));
+      if (span) yield* span.entries({ after: index, upTo: end });
       index = end;
     }
   }
@@ -87,7 +84,7 @@ export class MergedWal {
     const rule = { voters: () => [], keepsTail: true };
     let at = start;
     for (let next = this.#next(at, rule); next; next = this.#next(at, rule))
-      at = { index: next.upTo, term: next.stretch.termAt(next.upTo) };
+      at = { index: next.upTo, term: next.span.termAt(next.upTo) };
     return at.index;
   }
 
@@ -99,40 +96,38 @@ export class MergedWal {
   /** Returns whether the state has applied another entry than the WALs hold at its index. */
   contradicts(point: AppliedPoint): boolean {
     const holding = this.#holding(point.index);
-    return holding.length > 0 && holding.every((stretch) => !agrees(stretch, point));
+    return holding.length > 0 && holding.every((span) => !agrees(span, point));
   }
 
-  #holding(index: number): Held[] {
-    return this.#stretches.filter(({ firstIndex, lastIndex }) => firstIndex <= index && index <= lastIndex);
+  #holding(index: number): InputSpan[] {
+    return this.#spans.filter(({ firstIndex, lastIndex }) => firstIndex <= index && index <= lastIndex);
   }
 
-  #continuing(point: AppliedPoint): Held[] {
+  #continuing(point: AppliedPoint): InputSpan[] {
     const { index, term = 0 } = point;
-    return this.#holding(index + 1).filter(
-      (stretch) => agrees(stretch, point) && stretch.termAt(index + 1)! >= term,
-    );
+    return this.#holding(index + 1).filter((span) => agrees(span, point) && span.termAt(index + 1)! >= term);
   }
 
-  #next(point: AppliedPoint, rule: TailRule): { stretch: Held; upTo: number } | undefined {
-    const stretches = this.#continuing(point);
-    const limits: Array<(stretch: Held) => number> = [
+  #next(point: AppliedPoint, rule: TailRule): { span: InputSpan; upTo: number } | undefined {
+    const spans = this.#continuing(point);
+    const limits: Array<(span: InputSpan) => number> = [
       ({ commit }) => commit,
-      (stretch) => this.#lastAgreed(stretch, point.index, rule.voters()),
+      (span) => this.#lastAgreed(span, point.index, rule.voters()),
       ({ lastIndex }) => (rule.keepsTail ? lastIndex : 0),
     ];
     for (const limitOf of limits) {
-      for (const stretch of stretches) {
-        const upTo = limitOf(stretch);
-        if (upTo > point.index) return { stretch, upTo };
+      for (const span of spans) {
+        const upTo = limitOf(span);
+        if (upTo > point.index) return { span, upTo };
       }
     }
     return undefined;
   }
 
-  /** Returns the last index of a stretch that a majority of the voters holds, or that another WAL has committed. */
-  #lastAgreed(stretch: Held, after: number, voters: readonly bigint[]): number {
-    for (let index = stretch.lastIndex; index > after; index--) {
-      const term = stretch.termAt(index);
+  /** Returns the last index of a span that a majority of the voters holds, or that another WAL has committed. */
+  #lastAgreed(span: InputSpan, after: number, voters: readonly bigint[]): number {
+    for (let index = span.lastIndex; index > after; index--) {
+      const term = span.termAt(index);
       const holding = this.#holding(index).filter((other) => other.termAt(index) === term);
       const ids = new Set(holding.map(({ owner }) => owner.reader.metadata?.nodeId));
       const isMajority = voters.filter((id) => ids.has(id)).length > voters.length / 2;
@@ -142,9 +137,7 @@ export class MergedWal {
   }
 }
 
-/** Returns whether the stretch can follow the entry. `--force-new-cluster` replaces entries that were applied. */
-function agrees(stretch: Held, { index, term }: AppliedPoint): boolean {
-  return (
-    term === undefined || index <= stretch.owner.lastForcedIndex || (stretch.termAt(index) ?? term) === term
-  );
+/** Returns whether the span can follow the entry. `--force-new-cluster` replaces entries that were applied. */
+function agrees(span: InputSpan, { index, term }: AppliedPoint): boolean {
+  return term === undefined || index <= span.owner.lastForcedIndex || (span.termAt(index) ?? term) === term;
 }

@@ -8,7 +8,7 @@ import { canProduce, v3RequestOf, writeOf } from '../../check/agreement/writes.t
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
-import type { EffectiveWal, Stretch, WalEntry } from '../../member/effective-wal.ts';
+import type { EffectiveWal, EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { encodeRevision, REVISION_SIZE } from '../../store/mvcc/record.ts';
 import { ignoreDamage } from '../pages/page-scan.ts';
@@ -24,11 +24,11 @@ const SEARCHED_REVISIONS = 100;
 
 /** Compares two WALs where they overlap. In one raft log, an index and a term identify an entry. */
 export function compareWals(a: EffectiveWal, b: EffectiveWal): Relation {
-  const relations = a.stretches().flatMap((x) => b.stretches().map((y) => compareStretches(x, y)));
+  const relations = a.spans().flatMap((x) => b.spans().map((y) => compareSpans(x, y)));
   return relations.includes('different') ? 'different' : relations.includes('same') ? 'same' : 'unknown';
 }
 
-function compareStretches(a: Stretch, b: Stretch): Relation {
+function compareSpans(a: EntrySpan, b: EntrySpan): Relation {
   const first = Math.max(a.firstIndex, b.firstIndex);
   let last = Math.min(a.lastIndex, b.lastIndex);
   // Segments that were passed one by one follow each other exactly.
@@ -74,7 +74,7 @@ export function compareRevision(a: readonly Pair[], b: readonly Pair[]): Relatio
  * Returns the revisions that identify a state: the last one, and the last one with a put, because many entries can
  * have written a tombstone. The list is empty if the last revision is compacted or unreadable.
  */
-export function landmarksOf(rows: BackendView, revision: number): Pair[][] {
+export function lastWritesOf(rows: BackendView, revision: number): Pair[][] {
   const last = rowsAt(rows, revision) ?? [];
   if (last.length === 0) return [];
   for (let at = revision; at > Math.max(1, revision - SEARCHED_REVISIONS); at--) {
@@ -86,28 +86,28 @@ export function landmarksOf(rows: BackendView, revision: number): Pair[][] {
 }
 
 /**
- * Returns whether a WAL leads to a state: it holds the state's last entry, and has written its landmarks by then. A WAL
- * that begins exactly after the state also counts.
+ * Returns whether a WAL leads to a state: it holds the state's last entry, and has written its last writes by then. A
+ * WAL that begins exactly after the state also counts.
  */
 export function leadsTo(
   wal: EffectiveWal,
-  landmarks: readonly Pair[][],
+  lastWrites: readonly Pair[][],
   { index, term }: { index: number | undefined; term: number | undefined },
 ): boolean {
-  const stretches = wal.stretches();
+  const spans = wal.spans();
   if (index !== undefined) {
-    if (stretches.some(({ firstIndex }) => firstIndex === index + 1)) return true;
-    const terms = stretches.flatMap((stretch) => stretch.termAt(index) ?? []);
+    if (spans.some(({ firstIndex }) => firstIndex === index + 1)) return true;
+    const terms = spans.flatMap((span) => span.termAt(index) ?? []);
     if (!terms.some((one) => one === (term ?? one))) return false;
   }
   const isWritten = (rows: Pair[]): boolean =>
-    stretches.toReversed().some((stretch) => {
-      const last = Math.min(index ?? Infinity, stretch.lastIndex);
-      for (let upTo = last; upTo >= stretch.firstIndex; upTo -= SEARCHED_ENTRIES)
-        if (hasWritten(stretch.entries({ after: upTo - SEARCHED_ENTRIES, upTo }), rows)) return true;
+    spans.toReversed().some((span) => {
+      const last = Math.min(index ?? Infinity, span.lastIndex);
+      for (let upTo = last; upTo >= span.firstIndex; upTo -= SEARCHED_ENTRIES)
+        if (hasWritten(span.entries({ after: upTo - SEARCHED_ENTRIES, upTo }), rows)) return true;
       return false;
     });
-  return landmarks.length > 0 && landmarks.every(isWritten);
+  return lastWrites.length > 0 && lastWrites.every(isWritten);
 }
 
 /** Returns whether one of the entries can have written the records of a revision. */

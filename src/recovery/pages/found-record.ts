@@ -6,7 +6,7 @@ import { compareBytes } from '../../bytes/memory/order.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import type { Doubt, SourceCount } from '../losses.ts';
+import type { Uncertainty, SourceCount } from '../losses.ts';
 
 /** A file or a WAL, and the way in which its records were found. */
 export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {
@@ -39,7 +39,7 @@ export interface FoundRecord extends RecordPosition {
   holders: number;
   /** Whether this is the last change of its revision. Undefined at the end of a leaf, where it is not known. */
   isRevisionEnd: boolean | undefined;
-  doubt: Doubt | undefined;
+  doubt: Uncertainty | undefined;
 }
 
 /** Returns the same number. V8 stores a 32-bit result inside an object, but allocates 16 bytes for a computed float. */

@@ -12,7 +12,7 @@ import { appendRange, type RevisionRange, subtractRanges } from '../ranges.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
 
-export interface MendJob {
+export interface RepairJob {
   set: RecordSet;
   /** Revision of the result. Later records are dropped. */
   revision: number;
@@ -23,7 +23,7 @@ export interface MendJob {
   pacer: Pacer;
 }
 
-export interface Mended {
+export interface Repaired {
   records: FoundRecord[];
   /** Index of `records`. */
   keys: KeyIndex;
@@ -91,7 +91,7 @@ function partialRevisions(set: RecordSet, after: number, upTo: number): Revision
   return partial;
 }
 
-export async function mend(job: MendJob): Promise<Mended> {
+export async function repairHistory(job: RepairJob): Promise<Repaired> {
   const { set, revision, confirmed, pacer } = job;
   const records = set.records.filter(({ main }) => main <= revision);
   const lost = subtractRanges(lostRevisions(records, job.compactRevision, revision), confirmed);
@@ -175,7 +175,7 @@ function followsHistory(record: RecordView, keys: KeyIndex, id: number): boolean
  * Returns a test for a record at or below the compaction. It passes if any later change of the key would be known.
  * Otherwise the key may have been deleted, and the compaction may have removed the tombstone.
  */
-function proofOfLife({ set, compactRevision, confirmed }: MendJob): (record: FoundRecord) => boolean {
+function proofOfLife({ set, compactRevision, confirmed }: RepairJob): (record: FoundRecord) => boolean {
   const uncompacted = set.coverages.map(({ ranges, compactRevision: last }) =>
     subtractRanges(ranges, [{ first: 0, last }]),
   );

@@ -4,11 +4,11 @@
  * 1. The trees of all files provide the records that are reachable.
  * 2. If pages or revisions are missing, a scan of all other pages provides more.
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
- * 4. `mend.ts` makes the history consistent.
+ * 4. `repairHistory.ts` makes the history consistent.
  */
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { canFollow, findPins, type Pin } from '../../state/rebuild/anchors.ts';
-import { retrace } from '../../state/rebuild/records.ts';
+import { canFollow, findAnchors, type Anchor } from '../../state/rebuild/anchors.ts';
+import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';
@@ -16,7 +16,7 @@ import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.
 import { RecordView } from '../../store/mvcc/record.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
-import type { SurvivingDatabase } from '../inputs/database.ts';
+import type { InputDatabase } from '../inputs/database.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
 import type { Loss } from '../losses.ts';
 import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from '../pages/found-record.ts';
@@ -25,12 +25,12 @@ import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../ranges.ts';
-import { lostRevisions, mend, type Mended, unknownRevisions } from './repair-history.ts';
+import { lostRevisions, repairHistory, type Repaired, unknownRevisions } from './repair-history.ts';
 import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
 
 export interface SalvageJob {
   /** The databases, newest first. */
-  databases: readonly SurvivingDatabase[];
+  databases: readonly InputDatabase[];
   wal: MergedWal;
   /** Name of the WAL in the report. */
   walPath: string;
@@ -43,7 +43,7 @@ export interface SalvageJob {
   pacer: Pacer;
 }
 
-export interface Salvaged extends Mended {
+export interface Salvaged extends Repaired {
   rows: Overlay;
   revision: number;
   /** Index of the last entry that the state reflects. Undefined if it is unknown, so that no entry can follow. */
@@ -60,7 +60,7 @@ export interface Salvaged extends Mended {
 const DATABASES_MAX = COVERAGES_MAX / 2 - 1;
 
 /** The end of the salvaged history. */
-interface Tip {
+interface HistoryEnd {
   revision: number;
   index: number | undefined;
   isOpenEnded: boolean;
@@ -69,43 +69,51 @@ interface Tip {
 /** Returns undefined if the databases hold no record and no tree. */
 export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   const { version, pacer } = job;
-  const { set, trees, tip: foundTip } = await collect(job);
+  const { set, trees, historyEnd: foundTip } = await collect(job);
   if (set.records.length === 0 && trees.length === 0) return undefined;
   const compactRevision = trees.reduce((highest, tree) => Math.max(highest, tree.compactRevision), -1);
   const leases = assembleSmallBuckets(trees, { index: undefined, version }).rows;
-  const { confirmed, tip } = await fillFromWal(job, { set, others: leases, compactRevision, tip: foundTip });
+  const { confirmed, historyEnd } = await fillFromWal(job, {
+    set,
+    others: leases,
+    compactRevision,
+    historyEnd: foundTip,
+  });
   // The small buckets belong to the newest tree, even if the WAL has corrected its consistent index.
-  const isTreeCurrent = foundTip.index !== undefined && tip.revision >= foundTip.revision;
-  const small = assembleSmallBuckets(trees, { index: isTreeCurrent ? foundTip.index : tip.index, version });
+  const isTreeCurrent = foundTip.index !== undefined && historyEnd.revision >= foundTip.revision;
+  const small = assembleSmallBuckets(trees, {
+    index: isTreeCurrent ? foundTip.index : historyEnd.index,
+    version,
+  });
 
   const revision =
-    job.revisionMax >= compactRevision ? Math.min(tip.revision, job.revisionMax) : tip.revision;
-  const mended = await mend({ set, revision, compactRevision, confirmed, pacer });
-  const rows = new Overlay(new RecordsView(mended.records, small.rows));
-  for (const mark of mended.compactRevision > 0 ? [SCHEDULED_KEY, FINISHED_KEY] : [])
-    rows.put('meta', Buffer.from(mark), encodeMark(mended.compactRevision));
-  rows.put('meta', Buffer.from('consistent_index'), encodeIndex(tip.index ?? trees[0]?.index ?? 1));
-  const term = tip.index === trees[0]?.index ? trees[0]?.schema.term : undefined;
-  const walTerm = job.wal.termAt(tip.index ?? 0);
+    job.revisionMax >= compactRevision ? Math.min(historyEnd.revision, job.revisionMax) : historyEnd.revision;
+  const repaired = await repairHistory({ set, revision, compactRevision, confirmed, pacer });
+  const rows = new Overlay(new RecordsView(repaired.records, small.rows));
+  for (const mark of repaired.compactRevision > 0 ? [SCHEDULED_KEY, FINISHED_KEY] : [])
+    rows.put('meta', Buffer.from(mark), encodeMark(repaired.compactRevision));
+  rows.put('meta', Buffer.from('consistent_index'), encodeIndex(historyEnd.index ?? trees[0]?.index ?? 1));
+  const term = historyEnd.index === trees[0]?.index ? trees[0]?.schema.term : undefined;
+  const walTerm = job.wal.termAt(historyEnd.index ?? 0);
   if (version !== '3.4' && term === undefined && walTerm)
     rows.put('meta', Buffer.from('term'), encodeIndex(walTerm));
-  const isCut = revision < tip.revision;
-  const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, mended.keys.leased()) : [];
-  if (mended.compactRevision > compactRevision)
+  const isCut = revision < historyEnd.revision;
+  const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];
+  if (repaired.compactRevision > compactRevision)
     warnings.push(
-      `the history is incomplete, so the result is compacted at revision ${mended.compactRevision}`,
+      `the history is incomplete, so the result is compacted at revision ${repaired.compactRevision}`,
     );
   return {
-    ...mended,
+    ...repaired,
     rows,
     revision,
-    index: isCut ? undefined : tip.index,
+    index: isCut ? undefined : historyEnd.index,
     term,
-    isOpenEnded: tip.isOpenEnded && !isCut,
+    isOpenEnded: historyEnd.isOpenEnded && !isCut,
     warnings,
     losses: [
       ...describeHoles(
-        mended,
+        repaired,
         trees.some(({ index }) => index !== undefined),
       ),
       ...small.losses,
@@ -113,7 +121,10 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   };
 }
 
-function describeHoles({ lost, partial, unknown, contradictedRevision }: Mended, hasMarks: boolean): Loss[] {
+function describeHoles(
+  { lost, partial, unknown, contradictedRevision }: Repaired,
+  hasMarks: boolean,
+): Loss[] {
   const losses: Loss[] = [];
   if (lost.length > 0) {
     const state = hasMarks ? 'lost' : 'lost or compacted';
@@ -135,7 +146,9 @@ function describeHoles({ lost, partial, unknown, contradictedRevision }: Mended,
 }
 
 /** Reads the trees and, if pages or revisions are missing, all other pages. */
-async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateTree[]; tip: Tip }> {
+async function collect(
+  job: SalvageJob,
+): Promise<{ set: RecordSet; trees: StateTree[]; historyEnd: HistoryEnd }> {
   const { replayed, pacer } = job;
   const set = new RecordSet();
   const files = [];
@@ -180,7 +193,7 @@ async function collect(job: SalvageJob): Promise<{ set: RecordSet; trees: StateT
   const last = isEndCertain ? revision : Math.max(revision, lastCredibleRevision(set.records));
   const isOpenEnded = !newest || newest.isOpenEnded || last > revision;
   const index = newest?.isOpenEnded || last === revision ? newest?.index : undefined;
-  return { set, trees, tip: { revision: last, index, isOpenEnded } };
+  return { set, trees, historyEnd: { revision: last, index, isOpenEnded } };
 }
 
 /** Returns the highest revision, ignoring a tombstone far above its predecessor, which may have a damaged key. */
@@ -192,7 +205,7 @@ function lastCredibleRevision(records: readonly FoundRecord[]): number {
 
 /** Returns the trees of a file, newest first, and how the newest one was found. */
 async function treesOf(
-  { live, older, isRootCertain, damage }: SurvivingDatabase,
+  { live, older, isRootCertain, damage }: InputDatabase,
   scan: () => Promise<StateTree[]>,
 ): Promise<{ trees: StateTree[]; by: RecordOrigin['by'] }> {
   const reachable = [live && damage ? withStaleMark(live, older) : live, older].filter(
@@ -220,17 +233,20 @@ interface Found {
   set: RecordSet;
   others: BackendView;
   compactRevision: number;
-  tip: Tip;
+  historyEnd: HistoryEnd;
 }
 
-/** Adds the records that the WAL can rebuild. Returns the revisions that it confirmed, and the corrected tip. */
-async function fillFromWal(job: SalvageJob, found: Found): Promise<{ confirmed: RevisionRange[]; tip: Tip }> {
+/** Adds the records that the WAL can rebuild. Returns the revisions that it confirmed, and the corrected end. */
+async function fillFromWal(
+  job: SalvageJob,
+  found: Found,
+): Promise<{ confirmed: RevisionRange[]; historyEnd: HistoryEnd }> {
   const { wal, pacer } = job;
   const { set, compactRevision } = found;
   const confirmed: RevisionRange[] = [];
-  if (wal.lastIndex === 0) return { confirmed, tip: found.tip };
+  if (wal.lastIndex === 0) return { confirmed, historyEnd: found.historyEnd };
   const stored = set.records.filter(
-    (record) => record.main <= found.tip.revision && !set.isCompacted(record),
+    (record) => record.main <= found.historyEnd.revision && !set.isCompacted(record),
   );
   const rows = new RecordsView(stored, found.others);
   const doubtful = new Set(
@@ -238,23 +254,23 @@ async function fillFromWal(job: SalvageJob, found: Found): Promise<{ confirmed: 
       record.main <= compactRevision && !set.hasSurvived(record, compactRevision) ? record.main : [],
     ),
   );
-  const allPins = await findPins(rows, wal.entriesIn(0, wal.lastIndex), pacer);
-  const tip = placeTip(found.tip, allPins, job);
-  const { index = wal.lastIndex, revision, isOpenEnded } = tip;
-  const end = tip.index === undefined || isOpenEnded ? [] : [{ index, revision }];
-  const pins = [
-    ...allPins.filter((pin) => pin.index <= index && end.every((last) => canFollow(pin, last))),
+  const allAnchors = await findAnchors(rows, wal.entriesIn(0, wal.lastIndex), pacer);
+  const historyEnd = placeTip(found.historyEnd, allAnchors, job);
+  const { index = wal.lastIndex, revision, isOpenEnded } = historyEnd;
+  const end = historyEnd.index === undefined || isOpenEnded ? [] : [{ index, revision }];
+  const anchors = [
+    ...allAnchors.filter((anchor) => anchor.index <= index && end.every((last) => canFollow(anchor, last))),
     ...end,
   ];
   const unknown = unknownRevisions(set, compactRevision, []);
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added: FoundRecord[] = [];
-  let reached: Pin | undefined = pins.at(-1);
-  const windows = retrace({
+  let reached: Anchor | undefined = anchors.at(-1);
+  const windows = rebuildRecords({
     rows,
     entries: () => wal.entriesIn(0, index),
-    pins,
-    openEnd: isOpenEnded ? tip.index : undefined,
+    anchors,
+    openEnd: isOpenEnded ? historyEnd.index : undefined,
     compactRevision,
     hasCompactedHoles: unknown.length > 0 || doubtful.size > 0,
     isDoubtful: (main) => doubtful.has(main),
@@ -276,19 +292,23 @@ async function fillFromWal(job: SalvageJob, found: Found): Promise<{ confirmed: 
     }
   }
   set.add(added);
-  const isClosed = isOpenEnded && tip.index !== undefined && reached?.index === tip.index;
-  return { confirmed, tip: isClosed ? { ...reached!, isOpenEnded: false } : tip };
+  const isClosed = isOpenEnded && historyEnd.index !== undefined && reached?.index === historyEnd.index;
+  return { confirmed, historyEnd: isClosed ? { ...reached!, isOpenEnded: false } : historyEnd };
 }
 
-/** Moves the tip back to the last pin if its index is unknown or wrong, so that the WAL can continue from there. */
-function placeTip(tip: Tip, pins: readonly Pin[], { databases, wal }: SalvageJob): Tip {
-  const last = pins.at(-1);
-  if (!last) return tip;
+/** Moves the end back to the last anchor if its index is unknown or wrong, so that the WAL can continue from there. */
+function placeTip(
+  historyEnd: HistoryEnd,
+  anchors: readonly Anchor[],
+  { databases, wal }: SalvageJob,
+): HistoryEnd {
+  const last = anchors.at(-1);
+  if (!last) return historyEnd;
   const isContradicted = databases.some(({ damage }) => damage && WRONG_INDEX_CODES.has(damage.code));
-  const isOvertaken = tip.index !== undefined && (pins.at(-2)?.index ?? 0) > tip.index;
-  if (tip.index !== undefined && !isContradicted && !isOvertaken) return tip;
-  const isContinued = wal.lastIndex - last.index >= tip.revision - last.revision;
-  return isContinued ? { ...last, isOpenEnded: false } : { ...tip, index: undefined };
+  const isOvertaken = historyEnd.index !== undefined && (anchors.at(-2)?.index ?? 0) > historyEnd.index;
+  if (historyEnd.index !== undefined && !isContradicted && !isOvertaken) return historyEnd;
+  const isContinued = wal.lastIndex - last.index >= historyEnd.revision - last.revision;
+  return isContinued ? { ...last, isOpenEnded: false } : { ...historyEnd, index: undefined };
 }
 
 /** Codes of the findings which show that the consistent index does not match the records. */

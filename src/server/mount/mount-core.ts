@@ -8,7 +8,7 @@ import { type ConfChange, confChange, ENTRY_TYPE } from '../../format/proto/raft
 import { requestName } from '../../format/proto/request.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { Applier } from '../../store/apply/applier.ts';
-import type { KeyValues } from '../../store/mvcc/key-values.ts';
+import type { MvccStore } from '../../store/mvcc/store.ts';
 import type { Compactions, RunningCompaction } from '../compactions.ts';
 import { accepted, type Applied, type Core, type Identity } from '../core.ts';
 import type { ServerLog } from '../log.ts';
@@ -29,7 +29,7 @@ export interface MountCoreOptions {
 
 export class MountCore implements Core {
   readonly applier: Applier;
-  readonly keys: KeyValues;
+  readonly keys: MvccStore;
   readonly backend: MountBackend;
   readonly identity: Identity;
   readonly term: number;

@@ -24,7 +24,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
-import { KeyValues } from '../../store/mvcc/key-values.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import { knownVersion, type Version } from '../../store/schema/buckets.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
 import { BoltBackend } from '../backend/bolt.ts';
@@ -60,8 +60,8 @@ export async function openMountable(
   { target: { path, walDir }, config }: MountOptions,
   { log, disk, signal }: ServerContext,
 ): Promise<Mountable> {
-  const tell = (line: string): void => log.info({ path }, line);
-  const input = await openInput(path, { walDir }, { log, disk, signal, tell });
+  const notice = (line: string): void => log.info({ path }, line);
+  const input = await openInput(path, { walDir }, { log, disk, signal, notice });
   for (const { message, code } of input.damage) log.error({ path, code }, message);
   const pacer = new Pacer({ signal });
   try {
@@ -142,7 +142,7 @@ async function mount(
   const scratch = target.isScratch ? await openScratch(shown, options, context) : undefined;
   try {
     const rows = scratch?.rows ?? new Overlay(shown);
-    const keys = await KeyValues.open(rows, pacer);
+    const keys = await MvccStore.open(rows, pacer);
     assertHeld(keys, revision);
     keys.sort();
     const applier = new Applier(rows, keys, { hasTerm, leaseTtlMin: shortestTtl(config) });
@@ -194,7 +194,7 @@ function findUntil(
   base: Base | undefined,
   pacer: Pacer,
 ): Promise<ResolvedUntil> {
-  const { compactRevision, revision } = new KeyValues(new Overlay(rows));
+  const { compactRevision, revision } = new MvccStore(new Overlay(rows));
   return resolveInMember(
     until,
     { rows, revision: findNewestRevision(rows, revision), compactRevision, pacer },
@@ -205,7 +205,7 @@ function findUntil(
 const TERM = Buffer.from('term');
 
 /** Throws if the revision is compacted or in the future. */
-function assertHeld(keys: KeyValues, revision: number | undefined): void {
+function assertHeld(keys: MvccStore, revision: number | undefined): void {
   if (revision === undefined || (keys.revision >= revision && keys.compactRevision <= revision)) return;
   const why =
     keys.compactRevision > revision

@@ -185,7 +185,7 @@ class Login {
       try {
         await this.#checkPassword(name, password, signal);
       } catch (error) {
-        if (users.isEnabled) this.#tell({ user: name.slice(0, NAME_SHOWN), peer, error });
+        if (users.isEnabled) this.#notice({ user: name.slice(0, NAME_SHOWN), peer, error });
         throw error;
       }
       const prefix = this.#tokens.prefix();
@@ -217,7 +217,7 @@ class Login {
   }
 
   /** Logs a failed login. Rate-limited, so that password guessing cannot fill the disk. */
-  #tell(fields: { user: string; peer: string; error: unknown }): void {
+  #notice(fields: { user: string; peer: string; error: unknown }): void {
     const now = performance.now();
     if (now - this.#toldSinceMs >= 1000) {
       this.#toldSinceMs = now;

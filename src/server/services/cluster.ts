@@ -54,7 +54,7 @@ export function clusterService(core: Core, { access }: { access: Access }): Meth
         memberRemoveRequest,
         memberRemoveResponse,
         async ({ id }) => {
-          if (!core.isReadOnly && memberOf(core, id)?.isLearner === false) throw lastVoter();
+          if (!core.isReadOnly && findMember(core, id)?.isLearner === false) throw lastVoter();
           await core.proposeChange({ type: CONF_CHANGE_TYPE.removeNode, nodeId: id });
           return answer();
         },
@@ -72,7 +72,7 @@ export function clusterService(core: Core, { access }: { access: Access }): Meth
         },
       ),
       '/etcdserverpb.Cluster/MemberPromote': unary(memberPromoteRequest, memberPromoteResponse, ({ id }) => {
-        const member = memberOf(core, id);
+        const member = findMember(core, id);
         if (!member) throw etcdError('etcdserver: member not found');
         // This server does not replicate, so a learner is never in sync.
         throw etcdError(
@@ -89,7 +89,7 @@ function membersOf({ applier }: Core): Member[] {
   return applier.cluster.members().sort((a, b) => ascending(a.id, b.id));
 }
 
-function memberOf({ applier }: Core, id: bigint): Member | undefined {
+function findMember({ applier }: Core, id: bigint): Member | undefined {
   return applier.cluster.members().find((member) => member.id === id);
 }
 

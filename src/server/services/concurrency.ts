@@ -15,7 +15,7 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { costOf } from '../../store/apply/quota.ts';
-import type { Head, KeyRange, Stored } from '../../store/mvcc/key-values.ts';
+import type { Head, KeyRange, Stored } from '../../store/mvcc/store.ts';
 import type { Access, Caller } from '../auth/access.ts';
 import type { Applied, Core } from '../core.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';

@@ -1,7 +1,7 @@
 /** Notifies listeners of key changes as they happen. Unlike watches, it has no history and buffers nothing. */
 import { latin1 } from '../../bytes/memory/order.ts';
 import type { Change } from '../../store/mvcc/key-change.ts';
-import type { KeyRange } from '../../store/mvcc/key-values.ts';
+import type { KeyRange } from '../../store/mvcc/store.ts';
 import { etcdError } from '../rpc-errors.ts';
 
 /** Called synchronously while a change is applied. Must not throw. */
@@ -18,7 +18,7 @@ export class KeyNotifier {
   readonly #byKey = new Map<string, Set<KeyListener>>();
   readonly #byRange = new Set<RangeListener>();
 
-  /** Notifies the listeners. Intended for `KeyValues.onRevision`. */
+  /** Notifies the listeners. Intended for `MvccStore.onRevision`. */
   publish(revision: number, changes: readonly Change[]): void {
     if (this.#byKey.size === 0 && this.#byRange.size === 0) return;
     for (const change of changes) {

@@ -10,7 +10,7 @@ import { RpcError, STATUS } from '../../rpc/status.ts';
 import { planOf } from '../../store/apply/range-plan.ts';
 import { type ReadContext, readRange } from '../../store/apply/range.ts';
 import { viewKeyValue, withoutValue } from '../../store/mvcc/key-value.ts';
-import { assertAmong, rangeOf } from '../../store/mvcc/key-values.ts';
+import { assertAmong, rangeOf } from '../../store/mvcc/store.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';

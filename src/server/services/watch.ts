@@ -4,7 +4,7 @@
  */
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import type { KeyValues } from '../../store/mvcc/key-values.ts';
+import type { MvccStore } from '../../store/mvcc/store.ts';
 import type { Access } from '../auth/access.ts';
 import { WatchStats } from '../monitor/stats.ts';
 import type { Methods } from '../transport/handler-types.ts';
@@ -15,7 +15,7 @@ import { WatchSession } from './watch-session.ts';
 
 /** The part of the core that watches use. */
 export interface WatchCore {
-  readonly keys: WatchedKeys & Pick<KeyValues, 'onRevision'>;
+  readonly keys: WatchedKeys & Pick<MvccStore, 'onRevision'>;
   readonly backend: BackendView;
   header(): ResponseHeader;
 }

@@ -6,7 +6,7 @@
 import type { Member } from '../../format/proto/member-json.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import { KeyValues } from '../../store/mvcc/key-values.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
@@ -53,7 +53,7 @@ export async function startNewMember(
     stats,
   });
   try {
-    const applier = new Applier(backend, await KeyValues.open(backend, pacer), {
+    const applier = new Applier(backend, await MvccStore.open(backend, pacer), {
       ...options.applying?.(backend),
       hasTerm: true,
     });

@@ -14,7 +14,7 @@ import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { Users } from '../../store/apply/users.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
-import { KeyValues } from '../../store/mvcc/key-values.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import { compareVersions, type Version, VERSIONS } from '../../store/schema/buckets.ts';
 import { parseVersion } from '../../store/schema/migrate.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
@@ -79,7 +79,7 @@ export async function startExistingMember(
   const { own, written: version } = chooseVersions(files, options.emulate);
   const hasTerm = compareVersions(own, '3.5') >= 0;
   await syncFile(segment.path, disk);
-  const applier = new Applier(backend, await KeyValues.open(backend, pacer), {
+  const applier = new Applier(backend, await MvccStore.open(backend, pacer), {
     ...options.applying?.(backend),
     hasTerm,
   });
@@ -91,7 +91,7 @@ export async function startExistingMember(
   assertEnforceable(new Users(backend), paths.dataDir);
 
   if (files.cut) await repairLog(files.cut, { disk, pacer, log: messages });
-  const log = openLog(files, version, options);
+  const log = openWal(files, version, options);
   try {
     const { nodeId: memberId, clusterId } = wal.reader.metadata!;
     const requestIds = new RequestIds(memberId, nowMs());
@@ -171,7 +171,7 @@ function nextBatches(
   ];
 }
 
-function openLog(files: MemberFiles, version: Version, options: OpenMemberOptions): RaftLog {
+function openWal(files: MemberFiles, version: Version, options: OpenMemberOptions): RaftLog {
   const { paths, wal, last } = files;
   const { disk, log, segmentBytes, snapshotsMax, walsMax, stats } = options;
   const { offset, crc } = wal.reader.end!;

@@ -134,7 +134,7 @@ export class WatchHub {
     }
     for (const [group, events] of concerned) {
       try {
-        this.#tell(group, new EventBatches(events, revision), revision);
+        this.#notice(group, new EventBatches(events, revision), revision);
       } catch (error) {
         // If the previous value cannot be read, only the watchers fail. The write that caused the event must still
         // succeed.
@@ -143,7 +143,7 @@ export class WatchHub {
     }
   }
 
-  #tell(group: WatcherGroup<Watcher>, batches: EventBatches, revision: number): void {
+  #notice(group: WatcherGroup<Watcher>, batches: EventBatches, revision: number): void {
     for (const watcher of group.members) {
       if (watcher.nextRevision > revision) continue;
       const batch = batches.of(watcher.variant, revision);

@@ -10,7 +10,7 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 
 /** The revision of the store after the entry at `index`. */
-export interface Pin {
+export interface Anchor {
   index: number;
   revision: number;
 }
@@ -19,8 +19,12 @@ const AMBIGUOUS = -1;
 /** Factor that combines a 32-bit hash and a 20-bit hash into one exact number. */
 const HASH_SCALE = 2 ** 20;
 
-/** Returns the pins in ascending order of index and revision. */
-export async function findPins(rows: BackendView, entries: Iterable<WalEntry>, pacer: Pacer): Promise<Pin[]> {
+/** Returns the anchors in ascending order of index and revision. */
+export async function findAnchors(
+  rows: BackendView,
+  entries: Iterable<WalEntry>,
+  pacer: Pacer,
+): Promise<Anchor[]> {
   const writers = new Map<number, number>();
   for (const entry of entries) {
     const op = writeOf(v3RequestOf(entry));
@@ -46,25 +50,25 @@ export async function findPins(rows: BackendView, entries: Iterable<WalEntry>, p
       revisions.set(index, (revisions.get(index) ?? main) === main ? main : AMBIGUOUS);
     },
   );
-  const pins = Array.from(revisions, ([index, revision]) => ({ index, revision }));
-  return consistentPins(pins.filter(({ revision }) => revision !== AMBIGUOUS));
+  const anchors = Array.from(revisions, ([index, revision]) => ({ index, revision }));
+  return consistentAnchors(anchors.filter(({ revision }) => revision !== AMBIGUOUS));
 }
 
 function hashOfPut(key: Uint8Array, value: Uint8Array): number {
   return crc32c(value) * HASH_SCALE + (crc32c(key) % HASH_SCALE);
 }
 
-/** Returns whether `next` can follow `pin`. Each revision needs an entry of its own. */
-export function canFollow(pin: Pin, next: Pin): boolean {
-  return next.revision >= pin.revision && next.index - pin.index >= next.revision - pin.revision;
+/** Returns whether `next` can follow `anchor`. Each revision needs an entry of its own. */
+export function canFollow(anchor: Anchor, next: Anchor): boolean {
+  return next.revision >= anchor.revision && next.index - anchor.index >= next.revision - anchor.revision;
 }
 
-/** Drops false pins. They arise if the entry that wrote a record is missing, and another entry repeats the put. */
-function consistentPins(pins: readonly Pin[]): Pin[] {
-  const kept: Pin[] = [];
-  for (const [at, pin] of pins.entries()) {
-    const [last, next] = [kept.at(-1), pins[at + 1]];
-    if ((!last || canFollow(last, pin)) && (!next || canFollow(pin, next))) kept.push(pin);
+/** Drops false anchors. They arise if the entry that wrote a record is missing, and another entry repeats the put. */
+function consistentAnchors(anchors: readonly Anchor[]): Anchor[] {
+  const kept: Anchor[] = [];
+  for (const [at, anchor] of anchors.entries()) {
+    const [last, next] = [kept.at(-1), anchors[at + 1]];
+    if ((!last || canFollow(last, anchor)) && (!next || canFollow(anchor, next))) kept.push(anchor);
   }
   return kept;
 }

@@ -1,9 +1,10 @@
 /**
  * Rebuilds records from WAL entries that a database has already applied, without an earlier state of the database.
  *
- * The entries between two pins form a window. A trial applies them to the records up to the first pin. The window is
- * confirmed if the trial ends at the revision of the second pin, and agrees with the records that exist in between. If
- * the state lacks keys, the trial makes assumptions. The revision proves them only if two errors cannot cancel out.
+ * The entries between two anchors form a window. A speculative replay applies them to the records up to the first
+ * anchor. The window is confirmed if the speculative replay ends at the revision of the second anchor, and agrees with
+ * the records that exist in between. If the state lacks keys, the speculative replay makes assumptions. The revision
+ * proves them only if two errors cannot cancel out.
  */
 import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
@@ -14,15 +15,20 @@ import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { encodeRevision, RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
-import type { Pin } from './anchors.ts';
-import { type Certainty, Trial, type TrialBase, type TrialRecord } from './speculative-replay.ts';
+import type { Anchor } from './anchors.ts';
+import {
+  type Certainty,
+  SpeculativeReplay,
+  type SpeculationBase,
+  type SpeculativeRecord,
+} from './speculative-replay.ts';
 
-export interface RetraceJob {
+export interface RebuildJob {
   /** The surviving records, and the leases at the end. */
   rows: BackendView;
   /** Returns the committed entries in order. There may be gaps. */
   entries: () => Iterable<WalEntry>;
-  pins: readonly Pin[];
+  anchors: readonly Anchor[];
   /** Index of the last entry that the database applied, if its revision is unknown. */
   openEnd?: number | undefined;
   compactRevision: number;
@@ -34,62 +40,64 @@ export interface RetraceJob {
 }
 
 /** A record that a confirmed window wrote. */
-export interface RetracedRecord extends Pair {
+export interface RebuiltRecord extends Pair {
   /** Whether the database has the same key, value and lease at this revision. */
   isStored: boolean;
 }
 
 export interface ConfirmedWindow {
-  /** The revision after each entry, beginning with the pin before the window. */
-  steps: Pin[];
-  records: RetracedRecord[];
+  /** The revision after each entry, beginning with the anchor before the window. */
+  steps: Anchor[];
+  records: RebuiltRecord[];
   /** Whether all earlier records are known. Otherwise the versions and create revisions may be wrong. */
   isExact: boolean;
 }
 
-/** Number of records in a window that may name another key than the WAL does. More suggest a wrong trial. */
+/**
+ * Number of records in a window that may name another key than the WAL does. More suggest a wrong speculative replay.
+ */
 const WRONG_KEYS_MAX = 1;
-/** Number of entries after which a new trial starts, which frees the records of the old one. */
+/** Number of entries after which a new speculative replay starts, which frees the records of the old one. */
 const TRIAL_ENTRIES_MAX = 2000;
 
 /** Yields the confirmed windows in order. */
-export async function* retrace(job: RetraceJob): AsyncGenerator<ConfirmedWindow> {
-  const { pins, openEnd = 0, pacer } = job;
+export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<ConfirmedWindow> {
+  const { anchors, openEnd = 0, pacer } = job;
   const history = new History(job, await firstLeases(job));
-  let next = pins[0]?.index === 0 ? 1 : 0;
-  let steps = pins.slice(0, next);
-  let trial: Trial | undefined;
+  let next = anchors[0]?.index === 0 ? 1 : 0;
+  let steps = anchors.slice(0, next);
+  let speculation: SpeculativeReplay | undefined;
   let trialEnd = 0;
   const certainties = new Set<Certainty>();
   for (const entry of job.entries()) {
     const { index } = entry;
-    while (next < pins.length && pins[next]!.index < index) next++;
-    const pin = pins[next];
-    if (!pin && index > openEnd) return;
-    if (steps.at(-1)?.index !== index - 1) [steps, trial] = [[], undefined];
+    while (next < anchors.length && anchors[next]!.index < index) next++;
+    const anchor = anchors[next];
+    if (!anchor && index > openEnd) return;
+    if (steps.at(-1)?.index !== index - 1) [steps, speculation] = [[], undefined];
     const request = v3RequestOf(entry);
     if (steps.length > 0) {
-      if (!trial) trialEnd = index + TRIAL_ENTRIES_MAX;
-      trial ??= new Trial(history, steps[0]!.revision);
-      if (request) certainties.add(trial.apply(request));
-      steps.push({ index, revision: trial.revision });
+      if (!speculation) trialEnd = index + TRIAL_ENTRIES_MAX;
+      speculation ??= new SpeculativeReplay(history, steps[0]!.revision);
+      if (request) certainties.add(speculation.apply(request));
+      steps.push({ index, revision: speculation.revision });
     }
     if (request?.leaseGrant) history.leases.add(request.leaseGrant.id);
     if (request?.leaseRevoke) history.leases.delete(request.leaseRevoke.id);
     if (pacer.isDue()) await pacer.yieldIfDue();
-    if (index !== (pin?.index ?? openEnd)) continue;
+    if (index !== (anchor?.index ?? openEnd)) continue;
 
     const isExact = history.isExactFrom(steps[0]?.revision ?? 0);
-    // No pin confirms an open end, so it counts only if the trial started from the complete state.
-    const isReached = pin
-      ? trial?.revision === pin.revision && (isExact || isProvable(certainties))
+    // No anchor confirms an open end, so it counts only if the speculative replay started from the complete state.
+    const isReached = anchor
+      ? speculation?.revision === anchor.revision && (isExact || isProvable(certainties))
       : isExact;
     const isAssumed = !isExact && [...certainties].some((certainty) => certainty !== 'certain');
-    const settled = trial && isReached ? history.settle(trial, isAssumed) : undefined;
+    const settled = speculation && isReached ? history.settle(speculation, isAssumed) : undefined;
     if (settled) yield { steps, records: settled.records, isExact };
-    else if (pin) await history.skipTo(pin.revision);
-    if (!settled?.isTrialValid || index >= trialEnd) trial = undefined;
-    steps = pin ? [pin] : [];
+    else if (anchor) await history.skipTo(anchor.revision);
+    if (!settled?.isSpeculationValid || index >= trialEnd) speculation = undefined;
+    steps = anchor ? [anchor] : [];
     certainties.clear();
   }
 }
@@ -101,7 +109,7 @@ function isProvable(certainties: ReadonlySet<Certainty>): boolean {
 }
 
 /** Returns the leases before the first entry, by undoing the first grant or revocation of each. */
-async function firstLeases({ rows, entries, pacer }: RetraceJob): Promise<Set<bigint>> {
+async function firstLeases({ rows, entries, pacer }: RebuildJob): Promise<Set<bigint>> {
   const leases = new Set(Array.from(rows.scan('lease'), ({ value }) => leaseMessage.decode(value).id));
   const seen = new Set<bigint>();
   for (const entry of entries()) {
@@ -116,12 +124,12 @@ async function firstLeases({ rows, entries, pacer }: RetraceJob): Promise<Set<bi
   return leases;
 }
 
-/** The records up to the last pin, including those that confirmed windows have added. */
-class History implements TrialBase {
+/** The records up to the last anchor, including those that confirmed windows have added. */
+class History implements SpeculationBase {
   readonly rows: Overlay;
   readonly keys = new KeyIndex();
   readonly leases: Set<bigint>;
-  readonly #job: RetraceJob;
+  readonly #job: RebuildJob;
   readonly #stored: Iterator<Pair>;
   readonly #record = new RecordView();
   #next: Pair | undefined;
@@ -132,13 +140,13 @@ class History implements TrialBase {
   /** Whether every revision since the first one was confirmed. */
   #isFromStart: boolean;
 
-  constructor(job: RetraceJob, leases: Set<bigint>) {
+  constructor(job: RebuildJob, leases: Set<bigint>) {
     this.#job = job;
     this.rows = new Overlay(job.rows);
     this.leases = leases;
     this.#stored = job.rows.scan('key')[Symbol.iterator]();
     this.#next = this.#stored.next().value as Pair | undefined;
-    this.#isFromStart = job.pins[0]?.index === 0;
+    this.#isFromStart = job.anchors[0]?.index === 0;
   }
 
   isIncomplete(revision: number): boolean {
@@ -155,7 +163,7 @@ class History implements TrialBase {
     return this.#isFromStart || (revision >= compactRevision && !hasCompactedHoles && this.#lastHole === 0);
   }
 
-  /** Reads the stored records up to a revision, without a trial. */
+  /** Reads the stored records up to a revision, without a speculative replay. */
   async skipTo(revision: number): Promise<void> {
     const { compactRevision, pacer } = this.#job;
     this.#isFromStart = false;
@@ -168,14 +176,17 @@ class History implements TrialBase {
   }
 
   /**
-   * Compares a trial's records with the stored ones, and adds them. Returns undefined if they contradict. A trial that
-   * has assumed an outcome cannot correct a record, because the assumption may be the error.
+   * Compares a speculative replay's records with the stored ones, and adds them. Returns undefined if they contradict.
+   * A speculative replay that has assumed an outcome cannot correct a record, because the assumption may be the error.
    */
-  settle(trial: Trial, isAssumed: boolean): { records: RetracedRecord[]; isTrialValid: boolean } | undefined {
+  settle(
+    speculation: SpeculativeReplay,
+    isAssumed: boolean,
+  ): { records: RebuiltRecord[]; isSpeculationValid: boolean } | undefined {
     const stored = new Map<string, Pair>();
-    for (const { key, value } of this.#storedUpTo(trial.revision))
+    for (const { key, value } of this.#storedUpTo(speculation.revision))
       stored.set(latin1(key, 0, REVISION_SIZE), { key: new Uint8Array(key), value: new Uint8Array(value) });
-    const pairs = trial
+    const pairs = speculation
       .takeWritten()
       .map((row) => ({ row, old: stored.get(latin1(row.key, 0, REVISION_SIZE)) }));
     const matches = pairs.map(({ row, old }) => old && compareRecords(row, old));
@@ -185,7 +196,7 @@ class History implements TrialBase {
     if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided || isRefuted) {
       for (const row of stored.values()) this.#index(row);
       this.#isFromStart = false;
-      this.#lastHole = this.#revision = trial.revision;
+      this.#lastHole = this.#revision = speculation.revision;
       return undefined;
     }
     const records = pairs.map(({ row, old }, at) => {
@@ -194,8 +205,8 @@ class History implements TrialBase {
       if (!isStored && main > this.#job.compactRevision) this.rows.put('key', row.key, row.value);
       return { key: row.key, value: row.value, isStored };
     });
-    this.#revision = trial.revision;
-    return { records, isTrialValid: !matches.includes('version') };
+    this.#revision = speculation.revision;
+    return { records, isSpeculationValid: !matches.includes('version') };
   }
 
   /** Yields the stored records up to a revision that were not read before. Each is valid until the next is read. */
@@ -224,7 +235,7 @@ function decodeInto(record: RecordView, { key, value }: Pair): RecordView {
  * Returns the most significant part in which two records of one revision differ. A value or lease that the entry does
  * not hold counts as a version, because it is only as good as the previous record.
  */
-function compareRecords(a: TrialRecord, b: Pair): 'equal' | 'version' | 'value' | 'key' {
+function compareRecords(a: SpeculativeRecord, b: Pair): 'equal' | 'version' | 'value' | 'key' {
   if (a.key.length !== b.key.length) return 'key';
   if (compareBytes(a.value, b.value) === 0) return 'equal';
   const [left, right] = [decodeInto(new RecordView(), a), decodeInto(new RecordView(), b)];

@@ -1,7 +1,7 @@
 /**
- * Applies writes again to an earlier state, to find the records that they produced. The state is not modified: a trial
- * copies the keys that it touches into an index of its own. Permissions and alarms are ignored, and the state may lack
- * keys, so the caller must confirm the result.
+ * Applies writes again to an earlier state, to find the records that they produced. The state is not modified: a
+ * speculative replay copies the keys that it touches into an index of its own. Permissions and alarms are ignored, and
+ * the state may lack keys, so the caller must confirm the result.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
 import { flatten, writeOf } from '../../check/agreement/writes.ts';
@@ -19,13 +19,13 @@ import { type BackendView, type Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
-import { KeyValues, scanOf } from '../../store/mvcc/key-values.ts';
+import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 
-/** The state that a trial starts from. */
-export interface TrialBase {
+/** The state that a speculative replay starts from. */
+export interface SpeculationBase {
   rows: BackendView;
-  /** Index of the records up to the start of the trial. */
+  /** Index of the records up to the start of the speculative replay. */
   keys: KeyIndex;
   /** Ids of the existing leases. The caller keeps the set up to date. */
   leases: ReadonlySet<bigint>;
@@ -44,31 +44,31 @@ export interface TrialBase {
  */
 export type Certainty = 'certain' | 'assumed-write' | 'assumed-nothing' | 'unknown';
 
-/** A record that a trial has written. */
-export interface TrialRecord extends Pair {
+/** A record that a speculative replay has written. */
+export interface SpeculativeRecord extends Pair {
   /** The parts that the request holds. The others come from earlier records, which may be damaged. */
   given: { key: boolean; value: boolean; lease: boolean };
 }
 
 const SINGLE_KEY = new Uint8Array();
 
-export class Trial {
-  /** The base with the records that the trial has written. */
+export class SpeculativeReplay {
+  /** The base with the records that the speculative replay has written. */
   readonly #rows: Overlay;
-  readonly #base: TrialBase;
+  readonly #base: SpeculationBase;
   readonly #keys = new KeyIndex();
-  readonly #store: KeyValues;
-  readonly #written: TrialRecord[] = [];
+  readonly #store: MvccStore;
+  readonly #written: SpeculativeRecord[] = [];
   /** The puts and the deletes of single keys in the current request, by `latin1` key. */
   readonly #named = new Map<string, RequestOp>();
-  /** The `latin1` keys that the trial has written. */
+  /** The `latin1` keys that the speculative replay has written. */
   readonly #writtenKeys = new Set<string>();
 
-  constructor(base: TrialBase, revision: number) {
+  constructor(base: SpeculationBase, revision: number) {
     this.#base = base;
     this.#rows = new Overlay(base.rows);
-    this.#store = new KeyValues(this.#rows, { keys: this.#keys, revision });
-    // The base may have been compacted after the start of the trial.
+    this.#store = new MvccStore(this.#rows, { keys: this.#keys, revision });
+    // The base may have been compacted after the start of the speculative replay.
     this.#store.revision = revision;
     this.#store.compactRevision = -1;
     this.#store.onRevision = (main, changes) => {
@@ -88,7 +88,7 @@ export class Trial {
   }
 
   /** Returns the records that were written since the last call. */
-  takeWritten(): TrialRecord[] {
+  takeWritten(): SpeculativeRecord[] {
     return this.#written.splice(0);
   }
 
@@ -161,7 +161,7 @@ export class Trial {
     for (const op of [...txn.success, ...txn.failure]) this.#loadAll(op);
   }
 
-  /** Copies the keys of a range that the trial has not seen yet. */
+  /** Copies the keys of a range that the speculative replay has not seen yet. */
   #load(range: { key: Uint8Array; rangeEnd: Uint8Array }): void {
     const { keys } = this.#base;
     const copy = (id: number): boolean => {

@@ -8,7 +8,7 @@ import { type RequestName, requestName, requestOf } from '../../format/proto/req
 import { ALARM_TYPE, type AlarmMember, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
-import type { KeyValues } from '../mvcc/key-values.ts';
+import type { MvccStore } from '../mvcc/store.ts';
 import { encodeIndex, indexOf } from '../schema/rows.ts';
 import { Alarms, noSpace } from './alarms.ts';
 import { Cluster } from './cluster.ts';
@@ -70,7 +70,7 @@ const CONSISTENT_INDEX = Buffer.from('consistent_index');
 const TERM = Buffer.from('term');
 
 export class Applier {
-  readonly keys: KeyValues;
+  readonly keys: MvccStore;
   readonly cluster: Cluster;
   readonly leases: Leases;
   readonly users: Users;
@@ -82,7 +82,7 @@ export class Applier {
   #term: number | undefined;
 
   /** Loads all state other than the keys from `backend`. `keys` must use the same backend. Throws `CorruptError`. */
-  constructor(backend: Backend, keys: KeyValues, options: ApplierOptions) {
+  constructor(backend: Backend, keys: MvccStore, options: ApplierOptions) {
     this.#backend = backend;
     this.#options = options;
     this.keys = keys;

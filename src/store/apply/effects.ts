@@ -2,7 +2,7 @@
 import type { RequestName } from '../../format/proto/request.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
-import type { KeyValues } from '../mvcc/key-values.ts';
+import type { MvccStore } from '../mvcc/store.ts';
 import { compareVersions, knownVersion } from '../schema/buckets.ts';
 import type { Alarms } from './alarms.ts';
 import type { Cluster } from './cluster.ts';
@@ -21,7 +21,7 @@ export type Effects = Partial<Record<RequestName, Effect>>;
 
 /** The state that requests change. */
 export interface ApplyState {
-  keys: KeyValues;
+  keys: MvccStore;
   leases: Leases;
   users: Users;
   cluster: Cluster;

@@ -6,7 +6,7 @@ import { ascending } from '../../bytes/memory/order.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import type { LeaseCheckpointRequest, LeaseGrantRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend } from '../backend/backend.ts';
-import type { KeyValues } from '../mvcc/key-values.ts';
+import type { MvccStore } from '../mvcc/store.ts';
 import { rejected } from './rejected.ts';
 
 /** Default minimum TTL of a lease, in seconds: 1.5 times the default election timeout of one second, rounded up. */
@@ -38,12 +38,12 @@ export class Leases {
   onRevoke: ((id: bigint) => void) | undefined;
   onCheckpoint: ((id: bigint, remainingTtl: number) => void) | undefined;
   readonly #backend: Backend;
-  readonly #keys: KeyValues;
+  readonly #keys: MvccStore;
   readonly #ttlMin: number;
   readonly #leases = new Map<bigint, Lease>();
 
   /** Loads all leases, and tracks their attached keys from then on. Throws `CorruptError`. */
-  constructor(backend: Backend, keys: KeyValues, { leaseTtlMin = TTL_MIN }: { leaseTtlMin?: number } = {}) {
+  constructor(backend: Backend, keys: MvccStore, { leaseTtlMin = TTL_MIN }: { leaseTtlMin?: number } = {}) {
     this.#backend = backend;
     this.#keys = keys;
     this.#ttlMin = leaseTtlMin;

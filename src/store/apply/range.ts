@@ -4,7 +4,7 @@ import { type Meter, runAtOnce, type Steps } from '../../bytes/work/steps.ts';
 import type { RangeResponse } from '../../format/proto/kvpb.ts';
 import type { RangeRequest } from '../../format/proto/rpcpb.ts';
 import { valueOf, viewKeyValue, withoutValue } from '../mvcc/key-value.ts';
-import { assertAmong, type HeldRevisions, type KeyValues, rangeOf } from '../mvcc/key-values.ts';
+import { assertAmong, type HeldRevisions, type MvccStore, rangeOf } from '../mvcc/store.ts';
 import { planOf, type RangePlan } from './range-plan.ts';
 
 /** Memory of a key that is kept for a response, in addition to its record. */
@@ -13,18 +13,18 @@ const KEPT_SIZE = 256;
 /** Context of a read in steps. */
 export interface ReadContext {
   meter: Meter;
-  /** The state at the start of the read, from `KeyValues.pinned`. Only a read that never pauses may omit it. */
+  /** The state at the start of the read, from `MvccStore.pinned`. Only a read that never pauses may omit it. */
   held?: HeldRevisions;
 }
 
 /** Returns the response without a header. Throws `mvcc.compacted` or `mvcc.future`. */
-export function answerRange(keys: KeyValues, request: RangeRequest): RangeResponse {
+export function answerRange(keys: MvccStore, request: RangeRequest): RangeResponse {
   return runAtOnce((meter) => readRange(keys, request, { meter }));
 }
 
 /** Like {@link answerRange}, in steps. */
 export function* readRange(
-  keys: KeyValues,
+  keys: MvccStore,
   request: RangeRequest,
   { meter, held }: ReadContext,
 ): Steps<RangeResponse> {

@@ -22,7 +22,7 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
 import { joinLease, valueOf, viewKeyValue } from '../mvcc/key-value.ts';
-import { assertAmong, type Head, type KeyValues, rangeOf, type Stored } from '../mvcc/key-values.ts';
+import { assertAmong, type Head, type MvccStore, rangeOf, type Stored } from '../mvcc/store.ts';
 import type { Leases } from './leases.ts';
 import { answerRange, type ReadContext, readRange } from './range.ts';
 import { rejected } from './rejected.ts';
@@ -31,7 +31,7 @@ const NO_KEY: Head = { key: '', createRevision: 0, modRevision: 0, version: 0, l
 
 /** The state that key requests use. */
 export interface KeySpace {
-  keys: KeyValues;
+  keys: MvccStore;
   leases: Pick<Leases, 'has'>;
 }
 
@@ -63,7 +63,7 @@ export function applyTxn(space: KeySpace, request: TxnRequest): TxnResponse {
 
 /** Like {@link applyTxn}, in steps, for a transaction whose operations are all ranges. The response has no header. */
 export function* readTxn(
-  keys: KeyValues,
+  keys: MvccStore,
   request: TxnRequest,
   reading: Required<ReadContext>,
 ): Steps<TxnResponse> {
@@ -79,7 +79,7 @@ export function* readTxn(
 }
 
 function* holdsInSteps(
-  keys: KeyValues,
+  keys: MvccStore,
   compare: Compare,
   { held, meter }: Required<ReadContext>,
 ): Steps<boolean> {

@@ -3,7 +3,7 @@ import { latin1 } from '../../bytes/memory/order.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { KeyIndex } from './key-index.ts';
 import { encodeKeyValue, leaseWords } from './key-value.ts';
-import type { KeyRange, KeyTally, KeyValues } from './key-values.ts';
+import type { KeyRange, KeyTally, MvccStore } from './store.ts';
 import { encodeRevision, RecordView } from './record.ts';
 
 /** One change within a revision, as watchers receive it. */
@@ -27,11 +27,11 @@ const NOTHING = new Uint8Array();
 export interface ChangedStore {
   backend: Backend;
   keys: KeyIndex;
-  onLease: KeyValues['onLease'];
+  onLease: MvccStore['onLease'];
   /** Returns the ids of live keys in byte order. */
   ids(range: KeyRange): number[];
   /** Whether a listener needs the changes. */
-  isHeard: boolean;
+  hasListener: boolean;
   tally: KeyTally;
 }
 
@@ -39,7 +39,7 @@ export class KeyChange {
   /** Number of changes, which is also the next sub revision. */
   count = 0;
   /** Changes for the listener; empty if there is none. */
-  readonly told: Change[] = [];
+  readonly changes: Change[] = [];
   readonly #store: ChangedStore;
   readonly #main: number;
   readonly #record = new RecordView();
@@ -69,7 +69,7 @@ export class KeyChange {
     const leaseBefore = isLive ? keys.leaseOf(id) : 0n;
     const { createRevision, version } = record;
     const bytes = encodeKeyValue({ key, createRevision, modRevision: this.#main, version, value, ...words });
-    if (this.#store.isHeard) this.#tell(latin1(key), isLive ? id : -1, bytes);
+    if (this.#store.hasListener) this.#notice(latin1(key), isLive ? id : -1, bytes);
     backend.put('key', encodeRevision(this.#main, record.sub), bytes);
     if (id === -1) keys.add(record, key);
     else keys.append(record, id);
@@ -99,8 +99,8 @@ export class KeyChange {
       leaseLow: 0,
       leaseHigh: 0,
     };
-    if (this.#store.isHeard)
-      this.#tell(latin1(key), id, encodeKeyValue({ ...parts, modRevision: this.#main }));
+    if (this.#store.hasListener)
+      this.#notice(latin1(key), id, encodeKeyValue({ ...parts, modRevision: this.#main }));
     backend.put('key', encodeRevision(this.#main, record.sub, true), encodeKeyValue(parts));
     keys.append(record, id);
     if (lease !== 0n) this.#store.onLease(latin1(key), lease, 0n);
@@ -115,11 +115,11 @@ export class KeyChange {
   }
 
   /** Records a change for the listener. `id` is the key's id, or −1 if the key did not exist. */
-  #tell(key: string, id: number, bytes: Uint8Array): void {
+  #notice(key: string, id: number, bytes: Uint8Array): void {
     const { keys, backend } = this.#store;
     const { sub, isTombstone: isDelete } = this.#record;
     const before = id !== -1 && keys.seek(id) ? encodeRevision(keys.main, keys.sub) : undefined;
-    this.told.push({
+    this.changes.push({
       key,
       sub,
       isDelete,

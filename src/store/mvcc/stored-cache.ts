@@ -3,7 +3,7 @@
  * has a young and an old generation. When the young generation is full, it becomes the old one, and the previous old
  * generation is dropped.
  */
-import type { Stored } from './key-values.ts';
+import type { Stored } from './store.ts';
 
 /** Overhead of an entry, in addition to its record. */
 const ENTRY_SIZE = 256;

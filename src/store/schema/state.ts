@@ -62,7 +62,7 @@ export function decodeSchema(rows: SchemaRows, options: { file: string; report?:
     storageVersion: reader.meta('storageVersion', decodeText),
     clusterVersion: reader.cell('cluster', CLUSTER_VERSION, 'schema.cluster-version', decodeText),
     downgrade: reader.cell('cluster', DOWNGRADE, 'schema.downgrade', decodeDowngrade),
-    members: reader.all('members', 'schema.membership', memberOf),
+    members: reader.all('members', 'schema.membership', decodeMemberRow),
     removedMembers: reader.all('members_removed', 'schema.membership', removedOf),
     alarms: reader.all('alarm', 'schema.alarm', alarmOf),
     isAuthEnabled: reader.cell('auth', 'authEnabled', 'schema.auth', flagOf) ?? false,
@@ -162,7 +162,7 @@ function idOf(key: Uint8Array): bigint {
   return BigInt(`0x${text}`);
 }
 
-function memberOf(row: Row): Member {
+function decodeMemberRow(row: Row): Member {
   const member = decodeMember(row.value);
   if (member.id !== idOf(row.key))
     throw malformed(`the value has the different member id ${member.id.toString(16)}`);

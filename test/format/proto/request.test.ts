@@ -5,7 +5,7 @@ import { CorruptError } from '../../../src/errors.ts';
 import { isV2Request, requestName, requestOf } from '../../../src/format/proto/request.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
-import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../../src/format/wal/reader.ts';
 import { memberDir, unpacked, VERSIONS } from '../../support/fixtures.ts';
 
 interface Seen {
@@ -17,7 +17,7 @@ interface Seen {
 /** Collects the requests of a WAL and asserts that each re-encodes to the same bytes. */
 function requestsIn(walDir: string): Seen {
   const seen: Seen = { names: new Map(), v2: [], empty: 0 };
-  for (const event of new LogReader(listSegments(walDir).segments).events()) {
+  for (const event of new WalReader(listSegments(walDir).segments).events()) {
     if (event.kind !== 'entry' || event.type !== 0) continue;
     const request = requestOf(event.data);
     assert.equal(isV2Request(event.data), request.kind === 'v2');

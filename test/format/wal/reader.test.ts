@@ -11,7 +11,7 @@ import { entry, hardState } from '../../../src/format/proto/raftpb.ts';
 import { walSnapshot } from '../../../src/format/proto/walpb.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { chooseSegments } from '../../../src/format/wal/name.ts';
-import { listSegments, type LogEvent, LogReader, type Segment } from '../../../src/format/wal/reader.ts';
+import { listSegments, type WalEvent, WalReader, type Segment } from '../../../src/format/wal/reader.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
 import * as fc from '../../support/fast-check.ts';
 import { memberDir, readFixture, unpacked } from '../../support/fixtures.ts';
@@ -62,7 +62,7 @@ function recordOf(part: Part): { type: number; data: Uint8Array } {
 const META: Part = ['meta', 1n, 2n];
 const ZERO: Part = ['snap', 0, 0];
 
-function summarise(event: LogEvent): string {
+function summarise(event: WalEvent): string {
   switch (event.kind) {
     case 'entry':
       return `${event.term}.${event.index}`;
@@ -77,16 +77,16 @@ function summarise(event: LogEvent): string {
   }
 }
 
-function follow(reader: LogReader): string {
+function follow(reader: WalReader): string {
   return [...reader.events()].map(summarise).join(' ');
 }
 
 function check(
   segments: Segment[],
   start?: { index: number; term?: number },
-): { codes: ErrorCode[]; text: string; reader: LogReader } {
+): { codes: ErrorCode[]; text: string; reader: WalReader } {
   const findings: Finding[] = [];
-  const reader = new LogReader(segments, {
+  const reader = new WalReader(segments, {
     findings: (finding) => findings.push(finding),
     ...(start ? { start } : {}),
   });
@@ -95,7 +95,7 @@ function check(
 
 function strictCode(segments: Segment[], start?: { index: number; term?: number }): ErrorCode | undefined {
   try {
-    follow(new LogReader(segments, start ? { start } : {}));
+    follow(new WalReader(segments, start ? { start } : {}));
   } catch (error) {
     assert.ok(error instanceof CorruptError);
     assert.ok(error.where?.file !== undefined);
@@ -165,7 +165,7 @@ test('skips entries that the snapshot covers', () => {
     ['entry', 2, 3],
     ['state', 3],
   ]);
-  assert.equal(follow(new LogReader(segments, { start: { index: 2, term: 1 } })), 'm s0 s2 1.3 <3 2.3 c3');
+  assert.equal(follow(new WalReader(segments, { start: { index: 2, term: 1 } })), 'm s0 s2 1.3 <3 2.3 c3');
   assert.equal(strictCode(segments, { index: 2, term: 9 }), 'wal.snapshot.mismatch');
   assert.equal(strictCode(segments, { index: 1 }), 'wal.snapshot.missing');
   assert.equal(strictCode(segments, { index: 0, term: 0 }), undefined);
@@ -233,7 +233,7 @@ test('reports a torn write as a note, unless intact records follow it', () => {
   const severities = (segments: Segment[]): string[] => {
     const found: string[] = [];
     const findings = ({ severity, code }: Finding): unknown => found.push(`${severity} ${code}`);
-    assert.ok([...new LogReader(segments, { findings }).events()].length > 0);
+    assert.ok([...new WalReader(segments, { findings }).events()].length > 0);
     return found;
   };
   const whole = logOf([META, ZERO, ['entry', 1, 1], ['entry', 1, 2], ['entry', 1, 3]]);
@@ -251,7 +251,7 @@ test('delivers each raw record before its event if requested', () => {
     bytes[bytes.length - 9]! ^= 0x40;
     return bytes;
   });
-  const kinds = [...new LogReader(flipped, { hasRecords: true, findings() {} }).events()].map((event) =>
+  const kinds = [...new WalReader(flipped, { hasRecords: true, findings() {} }).events()].map((event) =>
     event.kind === 'record' ? `${event.record.type}${event.record.fault ? '!' : ''}` : event.kind,
   );
   assert.equal(kinds.join(' '), '4 1 metadata 5 snapshot 2 entry 4 1 metadata 2!');
@@ -274,7 +274,7 @@ test('resumes at the next frame after a damaged length', () => {
   for (let index = 1; index <= 40; index++) parts.push(['entry', 1, index]);
   const whole = logOf(parts, [META, ['entry', 1, 41]]);
   const offsets = new Map<number, number>();
-  for (const event of new LogReader(whole).events())
+  for (const event of new WalReader(whole).events())
     if (event.kind === 'entry') offsets.set(event.index, event.at.offset);
   const frameOf = (index: number): number => offsets.get(index)!;
   const corrupt = changed(whole, 0, (bytes) => bytes.fill(0xff, frameOf(20), frameOf(20) + 8));
@@ -287,7 +287,7 @@ test('resumes at the next frame after a damaged length', () => {
     [summary!.end.verdict, summary!.sizeBytes - summary!.readBytes],
     ['corrupt', frameOf(21) - frameOf(20)],
   );
-  const unverified = [...new LogReader(corrupt, { findings() {} }).events()].flatMap((event) =>
+  const unverified = [...new WalReader(corrupt, { findings() {} }).events()].flatMap((event) =>
     event.kind === 'entry' && !event.isVerified ? [event.index] : [],
   );
   assert.deepEqual(unverified, [21]);
@@ -337,7 +337,7 @@ test('ends a real torn tail where etcd truncates it, and rejects a flipped bit',
     const bytes = gunzipSync(readFixture(`wal/${name}.wal.gz`));
     return [{ sequence: 0, index: 0, path: name, open: () => new MemorySource(bytes, name) }];
   };
-  const torn = new LogReader(segmentOf('torn-tail-3.7'));
+  const torn = new WalReader(segmentOf('torn-tail-3.7'));
   follow(torn);
   assert.deepEqual(
     [torn.end!.verdict, torn.end!.offset, torn.end!.intactAfter, torn.lastIndex],
@@ -366,7 +366,7 @@ test('reads three real segments, starting at each of them', () => {
 
 test('reads a real WAL from its snapshot onwards', () => {
   const { segments } = listSegments(join(memberDir('3.6'), 'wal'));
-  const reader = new LogReader(segments, { start: { index: 0x15, term: 2 } });
+  const reader = new WalReader(segments, { start: { index: 0x15, term: 2 } });
   follow(reader);
   assert.deepEqual([reader.firstIndex, reader.lastIndex, reader.state?.commit], [0x16, 0x21, 0x21]);
   assert.deepEqual(

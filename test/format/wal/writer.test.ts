@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import { entry } from '../../../src/format/proto/raftpb.ts';
 import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
-import { listSegments, type LogEvent, LogReader } from '../../../src/format/wal/reader.ts';
+import { listSegments, type WalEvent, WalReader } from '../../../src/format/wal/reader.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
 import { RESTORED, restoredMemberDir } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const NAME = '0000000000000000-0000000000000000.wal';
 
-function write(writer: SegmentWriter, event: LogEvent): void {
+function write(writer: SegmentWriter, event: WalEvent): void {
   if (event.kind === 'metadata') writer.metadata(event.metadata);
   else if (event.kind === 'state') writer.state(event.state);
   else if (event.kind === 'snapshot') writer.snapshot(event.snapshot);
@@ -23,7 +23,7 @@ for (const restored of RESTORED) {
     const { segments } = listSegments(join(restoredMemberDir(restored), 'wal'));
     const path = join(scratch(t), NAME);
     const writer = SegmentWriter.create(realDisk(), path, { zeros: restored.zeros });
-    for (const event of new LogReader(segments).events()) {
+    for (const event of new WalReader(segments).events()) {
       if (event.kind === 'entry')
         writer.entry({ type: event.type, term: event.term, index: event.index, data: event.data });
       else write(writer, event);
@@ -38,8 +38,8 @@ for (const restored of RESTORED) {
   });
 }
 
-function readLog(directory: string): LogReader {
-  const reader = new LogReader(listSegments(directory).segments);
+function readWal(directory: string): WalReader {
+  const reader = new WalReader(listSegments(directory).segments);
   for (const _event of reader.events());
   return reader;
 }
@@ -51,29 +51,29 @@ test('appends at each of the three kinds of valid end', (t) => {
   first.metadata({ nodeId: 1n, clusterId: 2n }).snapshot({ index: 0, term: 0 });
   first.entry({ term: 1, index: 1, data: new Uint8Array(100) }).close();
 
-  const preallocated = readLog(directory).end!;
+  const preallocated = readWal(directory).end!;
   assert.equal(preallocated.verdict, 'preallocated');
   SegmentWriter.append(realDisk(), path, { ...preallocated, zeros: 'write' })
     .state({ term: 1, vote: 1n, commit: 1 })
     .close();
   assert.equal(statSync(path).size, 4096);
-  const second = readLog(directory);
+  const second = readWal(directory);
   assert.deepEqual([second.end!.verdict, second.state?.commit], ['preallocated', 1]);
 
   truncateSync(path, second.end!.offset);
-  SegmentWriter.append(realDisk(), path, { ...readLog(directory).end!, zeros: 'omit' })
+  SegmentWriter.append(realDisk(), path, { ...readWal(directory).end!, zeros: 'omit' })
     .snapshot({ index: 1, term: 1, confState: { voters: [1n] } })
     .close();
-  const third = readLog(directory);
+  const third = readWal(directory);
   assert.deepEqual([third.end!.verdict, third.snapshots.length], ['end', 2]);
 
   truncateSync(path, third.end!.offset - 3);
-  const torn = readLog(directory).end!;
+  const torn = readWal(directory).end!;
   assert.equal(torn.verdict, 'torn');
   SegmentWriter.append(realDisk(), path, { ...torn, zeros: 'omit' })
     .entry({ term: 1, index: 2 })
     .close();
-  const last = readLog(directory);
+  const last = readWal(directory);
   assert.deepEqual([last.end!.verdict, last.lastIndex, last.snapshots.length], ['end', 2, 1]);
   assert.throws(
     () => SegmentWriter.append(realDisk(), path, { offset: 0, crc: 0, verdict: 'corrupt', zeros: 'omit' }),
@@ -95,7 +95,7 @@ test('batches small records and writes a large one in one piece', (t) => {
   for (let index = 1; index <= 20_000; index++) writer.entry({ term: 1, index, data: new Uint8Array(100) });
   writer.entry({ term: 1, index: 20_001, data: new Uint8Array(3_000_000) }).close();
   assert.ok(writes < 6, `${writes} writes`);
-  const reader = readLog(directory);
+  const reader = readWal(directory);
   assert.deepEqual(
     [reader.entryCount, reader.end!.verdict, reader.end!.offset],
     [20_001, 'end', statSync(path).size],

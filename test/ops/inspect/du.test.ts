@@ -12,7 +12,7 @@ import { bytesOf, type SpaceSums } from '../../../src/ops/inspect/space/rows.ts'
 import { defragment } from '../../../src/ops/maintenance/defrag.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
-import { KeyValues } from '../../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { memberOf, unpackSparsely } from '../../check/directories.ts';
 import { databaseBases } from '../../fuzz/bases.ts';
 import { editOf } from '../../fuzz/edits.ts';
@@ -187,7 +187,7 @@ describe('the defragmentation forecast', () => {
   async function sizeAfter(bytes: Uint8Array, compactRevision: number): Promise<number> {
     const pacer = new Pacer();
     const overlay = new Overlay(new BoltView(new MemorySource(bytes)));
-    const keys = await KeyValues.open(overlay, pacer);
+    const keys = await MvccStore.open(overlay, pacer);
     keys.compact(compactRevision).finish();
     const bolt = new BoltFile(new MemorySource(bytes));
     return (await rewriteDatabase(bolt, { write() {} }, { edits: overlay.edits(), pacer })).sizeBytes;

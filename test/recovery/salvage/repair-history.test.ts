@@ -13,7 +13,9 @@ import { scratch } from '../../support/scratch.ts';
 import { SimulatedMember, UNSYNCED_DISK } from '../../support/simulated-member.ts';
 
 const PAGE_SIZE = 4096;
-/** Offsets in a revision key: the lowest byte of the main revision, the separator, and both ends of the sub revision. */
+/**
+ * Offsets in a revision key: the lowest byte of the main revision, the separator, and both ends of the sub revision.
+ */
 const KEY_OFFSETS = [7, 8, 9, 16];
 /** Numbers of puts in each transaction. A leaf holds four, so two leaves hold only the end of a transaction. */
 const TRANSACTION_SIZES = [3, 1, 4, 8, 2, 3, 7, 1, 3];
@@ -27,7 +29,10 @@ async function databaseOfTransactions(t: TestContext): Promise<Buffer> {
   return await member.commit();
 }
 
-/** Recovers a damaged copy of a database, and checks that the report names every difference. Returns the number of records. */
+/**
+ * Recovers a damaged copy of a database, and checks that the report names every difference. Returns the number of
+ * records.
+ */
 async function assertReported(t: TestContext, database: Buffer, damaged: Buffer): Promise<number> {
   const folder = scratch(t);
   const [input, output, lost] = [join(folder, 'db'), join(folder, 'out.db'), join(folder, 'lost')];

@@ -15,7 +15,7 @@ import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { openDatabase } from '../../../src/store/database.ts';
-import { KeyValues } from '../../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { buildDatabase, compactedAt, deletion, put, text } from '../../store/database-builder.ts';
 import { fixture, memberDir, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import { copyFixture, editRows, treeOf } from '../../support/member-copy.ts';
@@ -63,7 +63,7 @@ function getAll(name: string): { revision: number; state: Record<string, string>
 async function marksOf(path: string): Promise<{ last: number; compacted: number }> {
   const database = openDatabase(path);
   const rows = new Overlay(new BoltView(database.source));
-  const keys = await KeyValues.open(rows, new Pacer());
+  const keys = await MvccStore.open(rows, new Pacer());
   database.close();
   return { last: keys.revision, compacted: keys.compactRevision };
 }

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
 import type { HardState } from '../../../src/format/proto/raftpb.ts';
-import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../../src/format/wal/reader.ts';
 import type { EntryInput } from '../../../src/server/raft-log/frames.ts';
 import { RaftLog, type RaftLogOptions } from '../../../src/server/raft-log/raft-log.ts';
 
@@ -23,9 +23,9 @@ export function createLog(root: string, over: Partial<RaftLogOptions> = {}): Mad
 }
 
 /** Opens a cleanly closed WAL that {@link createLog} created. */
-export function openLog(root: string, over: Partial<RaftLogOptions> = {}): RaftLog {
+export function openWal(root: string, over: Partial<RaftLogOptions> = {}): RaftLog {
   const walDir = join(root, 'wal');
-  const { end, state, lastIndex = 0 } = readLog(walDir);
+  const { end, state, lastIndex = 0 } = readWal(walDir);
   const { sequence } = listSegments(walDir).segments.at(-1)!;
   const tail = { metadata: OWNER, state, lastIndex, path: end.file, offset: end.offset, crc: end.crc };
   return RaftLog.open({
@@ -43,12 +43,12 @@ interface ReadLog {
   state: HardState | undefined;
   snapshots: number[];
   lastIndex: number | undefined;
-  end: NonNullable<LogReader['end']>;
+  end: NonNullable<WalReader['end']>;
 }
 
 /** Reads a WAL strictly and returns its effective entries and last state. */
-export function readLog(walDir: string): ReadLog {
-  const reader = new LogReader(listSegments(walDir).segments);
+export function readWal(walDir: string): ReadLog {
+  const reader = new WalReader(listSegments(walDir).segments);
   let entries: ReadLog['entries'] = [];
   for (const event of reader.events()) {
     if (event.kind === 'truncate') entries = entries.filter(({ index }) => index < event.index);

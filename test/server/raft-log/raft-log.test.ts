@@ -7,7 +7,7 @@ import { openFile } from '../../../src/bytes/disk/source.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { readSnapFile } from '../../../src/format/snap/file.ts';
 import { scratch } from '../../support/scratch.ts';
-import { createLog, failingDisk, fill, openLog, OWNER, put, readLog, stateAt } from './log-fixture.ts';
+import { createLog, failingDisk, fill, openWal, OWNER, put, readWal, stateAt } from './log-fixture.ts';
 
 const SMALL = { segmentBytes: 4096 };
 const FULL = new ToolError('io.no-space', 'write: no space left on device');
@@ -23,7 +23,7 @@ test('creates a preallocated, owner-only WAL like etcd', async (t) => {
     assert.equal(statSync(join(walDir, name)).size, 64_000_000);
     assert.equal(statSync(join(walDir, name)).mode & 0o777, 0o600);
   }
-  const { entries, snapshots, end } = readLog(walDir);
+  const { entries, snapshots, end } = readWal(walDir);
   assert.deepEqual([entries, snapshots, end.verdict, end.offset], [[], [0], 'preallocated', 72]);
   await log.close();
   assert.deepEqual(readdirSync(walDir), ['0000000000000000-0000000000000000.wal']);
@@ -34,7 +34,7 @@ test('reads back appended entries and the hard state', async (t) => {
   log.append([put(1), put(2)], stateAt(1));
   log.append([{ type: 0, term: 2, index: 3 }], stateAt(2));
   await log.sync();
-  const { entries, state } = readLog(walDir);
+  const { entries, state } = readWal(walDir);
   assert.deepEqual(
     entries.map(({ index, data }) => [index, data]),
     [
@@ -50,11 +50,11 @@ test('reads back appended entries and the hard state', async (t) => {
 test('does not write an unchanged hard state', async (t) => {
   const { log, walDir } = createLog(scratch(t), SMALL);
   log.append([put(1)], stateAt(1));
-  const { offset } = readLog(walDir).end;
+  const { offset } = readWal(walDir).end;
   log.append([], stateAt(1));
-  assert.equal(readLog(walDir).end.offset, offset);
+  assert.equal(readWal(walDir).end.offset, offset);
   log.append([], stateAt(2));
-  assert.notEqual(readLog(walDir).end.offset, offset);
+  assert.notEqual(readWal(walDir).end.offset, offset);
   await log.close();
 });
 
@@ -63,7 +63,7 @@ test('truncates full segments and starts the next with CRC, metadata and state',
   await fill(log, 100);
   const names = readdirSync(walDir).filter((name) => name.endsWith('.wal'));
   assert.ok(names.length >= 3, `${names.length} segments`);
-  const { entries, state } = readLog(walDir);
+  const { entries, state } = readWal(walDir);
   assert.deepEqual(
     entries.map(({ index }) => index),
     Array.from({ length: 100 }, (_, i) => i + 1),
@@ -74,7 +74,7 @@ test('truncates full segments and starts the next with CRC, metadata and state',
   const index = Number.parseInt(second!.slice(17, 33), 16);
   assert.ok(index > 1 && second!.startsWith('0000000000000001-'));
   await log.close();
-  assert.equal(readLog(walDir).end.verdict, 'preallocated');
+  assert.equal(readWal(walDir).end.verdict, 'preallocated');
 });
 
 test('accepts a batch larger than a segment', async (t) => {
@@ -85,7 +85,7 @@ test('accepts a batch larger than a segment', async (t) => {
   );
   log.append([put(501)], stateAt(501));
   await log.sync();
-  assert.equal(readLog(walDir).entries.length, 501);
+  assert.equal(readWal(walDir).entries.length, 501);
   assert.equal(readdirSync(walDir).filter((name) => name.endsWith('.wal')).length, 2);
   await log.close();
 });
@@ -96,12 +96,12 @@ test('resumes a closed WAL at its end, including at a segment boundary', async (
   await fill(log, 30);
   await log.close();
   for (let round = 0; round < 4; round++) {
-    const again = openLog(root, SMALL);
+    const again = openWal(root, SMALL);
     await fill(again, 30);
     await again.close();
   }
-  assert.equal(readLog(walDir).entries.length, 150);
-  assert.equal(readLog(walDir).state?.commit, 150);
+  assert.equal(readWal(walDir).entries.length, 150);
+  assert.equal(readWal(walDir).state?.commit, 150);
 });
 
 test('replaces an existing index and all later entries', async (t) => {
@@ -110,14 +110,14 @@ test('replaces an existing index and all later entries', async (t) => {
   log.append([put(2, 'other')], stateAt(2));
   await log.sync();
   assert.deepEqual(
-    readLog(walDir).entries.map(({ data }) => data),
+    readWal(walDir).entries.map(({ data }) => data),
     ['entry 1', 'other'],
   );
   assert.equal(log.lastIndex, 2);
   assert.throws(() => log.append([put(4)]), TypeError);
   log.append([put(3)]);
   await log.close();
-  assert.equal(readLog(walDir).entries.length, 3);
+  assert.equal(readWal(walDir).entries.length, 3);
 });
 
 test('writes fewer bytes for 3.7 than for 3.6', async (t) => {
@@ -126,7 +126,7 @@ test('writes fewer bytes for 3.7 than for 3.6', async (t) => {
     const { log, walDir } = createLog(scratch(t), { ...SMALL, version });
     log.append([put(1)], stateAt(1));
     await log.close();
-    sizes.push(readLog(walDir).end.offset);
+    sizes.push(readWal(walDir).end.offset);
   }
   assert.ok(sizes[1]! < sizes[0]!);
 });
@@ -159,19 +159,19 @@ test('rolls back an append on a full disk and continues afterwards', async (t) =
   const { log, walDir } = createLog(root, { ...SMALL, disk });
   log.append([put(1)], stateAt(1));
   await log.sync();
-  const before = readLog(walDir);
+  const before = readWal(walDir);
   failNext('write', FULL);
   assert.throws(() => log.append([put(2, 'x'.repeat(3000))], stateAt(2)), codeOf('io.no-space'));
   assert.equal(log.lastIndex, 1);
   assert.equal(log.state.commit, 1);
-  const after = readLog(walDir);
+  const after = readWal(walDir);
   assert.deepEqual(after.entries, before.entries);
   assert.equal(after.end.offset, before.end.offset);
   assert.ok(['end', 'preallocated'].includes(after.end.verdict));
   log.append([put(2, 'small')], stateAt(2));
   await log.sync();
   assert.deepEqual(
-    readLog(walDir).entries.map(({ data }) => data),
+    readWal(walDir).entries.map(({ data }) => data),
     ['entry 1', 'small'],
   );
   await log.close();
@@ -189,7 +189,7 @@ test('fails permanently if a write cannot be rolled back', async (t) => {
   await assert.rejects(log.sync(), codeOf('server.log'));
   await log.close();
   // Part of the rejected write may remain, as after a crash.
-  assert.equal(readLog(walDir).entries[0]?.data, 'entry 1');
+  assert.equal(readWal(walDir).entries[0]?.data, 'entry 1');
 });
 
 test('fails every operation after a failed sync', async (t) => {
@@ -218,7 +218,7 @@ test('saves a snapshot as a file and a WAL record', async (t) => {
   source.close();
   assert.deepEqual([metadata.index, metadata.term, metadata.confState.voters], [2, 2, [OWNER.nodeId]]);
   assert.deepEqual(Buffer.from(stored!), data);
-  assert.deepEqual(readLog(walDir).snapshots, [0, 2]);
+  assert.deepEqual(readWal(walDir).snapshots, [0, 2]);
   await log.close();
 });
 
@@ -232,7 +232,7 @@ test('leaves no file and an unchanged WAL if a snapshot hits a full disk', async
   await assert.rejects(log.saveSnapshot(snapshot), codeOf('io.no-space'));
   assert.deepEqual(readdirSync(snapDir), []);
   await log.saveSnapshot(snapshot);
-  assert.deepEqual(readLog(walDir).snapshots, [0, 1]);
+  assert.deepEqual(readWal(walDir).snapshots, [0, 1]);
   await log.close();
 });
 
@@ -244,7 +244,7 @@ test('removes the leftovers of an interrupted start', async (t) => {
   const { log, walDir } = createLog(root, SMALL);
   await log.close();
   assert.ok(!existsSync(join(root, 'wal.tmp')));
-  assert.equal(readLog(walDir).snapshots.length, 1);
+  assert.equal(readWal(walDir).snapshots.length, 1);
   assert.throws(() => createLog(root, SMALL), ToolError);
 });
 

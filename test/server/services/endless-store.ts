@@ -1,7 +1,7 @@
 /** A store with unlimited history that generates records on demand. */
 import type { BackendView, Pair, ScanRange } from '../../../src/store/backend/backend.ts';
 import { encodeKeyValue } from '../../../src/store/mvcc/key-value.ts';
-import type { KeyValues } from '../../../src/store/mvcc/key-values.ts';
+import type { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 
 const REST = { createRevision: 2, version: 1, leaseLow: 0, leaseHigh: 0 };
@@ -10,7 +10,7 @@ const REST = { createRevision: 2, version: 1, leaseLow: 0, leaseHigh: 0 };
 export class EndlessStore implements BackendView {
   revision = 1;
   readonly compactRevision = -1;
-  onRevision: KeyValues['onRevision'];
+  onRevision: MvccStore['onRevision'];
   readonly keys = this;
   readonly backend = this;
   readonly #value: Uint8Array;

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
-import { listSegments, LogReader } from '../../../src/format/wal/reader.ts';
+import { listSegments, WalReader } from '../../../src/format/wal/reader.ts';
 import { memberDir, restoredMemberDir, unpacked } from '../../support/fixtures.ts';
 import { appendTo, copyMember } from '../../support/member-copy.ts';
 import { openAt, rememberingLog } from '../../support/opened-member.ts';
@@ -21,7 +21,7 @@ interface Change {
 /** Returns the membership changes among the effective entries of a WAL. */
 function changesIn(dataDir: string): Change[] {
   let changes: Change[] = [];
-  for (const event of new LogReader(listSegments(join(dataDir, 'member', 'wal')).segments).events()) {
+  for (const event of new WalReader(listSegments(join(dataDir, 'member', 'wal')).segments).events()) {
     if (event.kind === 'truncate') changes = changes.filter(({ index }) => index < event.index);
     if (event.kind !== 'entry' || event.type !== ENTRY_TYPE.confChange) continue;
     const { type, nodeId } = confChange.decode(event.data);

@@ -23,7 +23,7 @@ import { unpacked } from '../../support/fixtures.ts';
 import { copyFixture, copyMember, editRows, endOf, treeOf } from '../../support/member-copy.ts';
 import { beginAll, openAt, putKeys, rememberingLog, takeSnapshot } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
-import { readLog } from '../raft-log/log-fixture.ts';
+import { readWal } from '../raft-log/log-fixture.ts';
 
 const databaseOf = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
 const walOf = (dataDir: string): string => join(dataDir, 'member', 'wal');
@@ -277,7 +277,7 @@ test('truncates a torn write and keeps a copy of the segment', async (t) => {
   await putKeys(member, 'k', 20);
   await member.release();
   const { file, offset } = endOf(walOf(dataDir));
-  const { entries } = readLog(walOf(dataDir));
+  const { entries } = readWal(walOf(dataDir));
   truncateSync(file, offset - 37);
   const { log, said } = rememberingLog();
   const again = await openAt(dataDir, { log });
@@ -285,7 +285,7 @@ test('truncates a torn write and keeps a copy of the segment', async (t) => {
   assert.ok(said.some(({ message }) => message.startsWith('repairing')));
   assert.deepEqual(readdirSync(walOf(dataDir)).includes(`${basename(file)}.broken`), true);
   await again.release();
-  assert.ok(readLog(walOf(dataDir)).entries.length >= entries.length);
+  assert.ok(readWal(walOf(dataDir)).entries.length >= entries.length);
   await assertSound(dataDir);
 });
 

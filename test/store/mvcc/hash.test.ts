@@ -9,7 +9,7 @@ import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { openDatabase } from '../../../src/store/database.ts';
 import { hashKv, type RevisionHash } from '../../../src/store/mvcc/hash.ts';
-import { KeyValues } from '../../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { unpackSparsely } from '../../check/directories.ts';
 import * as fc from '../../support/fast-check.ts';
 import { fixture, readFixture, VERSIONS } from '../../support/fixtures.ts';
@@ -242,7 +242,7 @@ test('yields to the event loop while it combines the hashes', async () => {
 
 test('hashes a live store like a file with the same records, also during a compaction', async (t) => {
   const backend = await BoltBackend.open(realDisk(), join(scratch(t), 'db'), { isNew: true });
-  const keys = new KeyValues(backend);
+  const keys = new MvccStore(backend);
   const put1 = (i: number): void =>
     keys.change((change) => change.put(text(`k${i % 700}`), text(`v${i}`), 0n));
   for (let i = 0; i < 3000; i++) put1(i);

@@ -80,6 +80,6 @@ test('collects no changes without a listener', () => {
   const twins = new TwinStore();
   twins.keys.change((change) => {
     change.put(text('a'), text('1'), 0n);
-    assert.deepEqual([change.told, change.count, change.revision], [[], 1, 2]);
+    assert.deepEqual([change.changes, change.count, change.revision], [[], 1, 2]);
   });
 });

@@ -1,7 +1,7 @@
 /** An in-memory store for watch tests that also records its full history. */
 import { latin1 } from '../../../src/bytes/memory/order.ts';
 import type { Backend, Pair, ScanRange } from '../../../src/store/backend/backend.ts';
-import { KeyValues } from '../../../src/store/mvcc/key-values.ts';
+import { MvccStore } from '../../../src/store/mvcc/store.ts';
 
 /** The sorted rows of one bucket. Ascending inserts are cheap. */
 class Rows {
@@ -72,7 +72,7 @@ export type Step = { put: string; value: string } | { delete: string };
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 
 /** An in-memory key store that records its full history. */
-export class WatchedStore extends KeyValues {
+export class WatchedStore extends MvccStore {
   readonly backend: MemoryBackend;
   readonly history: HistoryEvent[] = [];
   readonly #values = new Map<string, string>();

@@ -2,7 +2,7 @@
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_NAMES } from '../../../format/proto/rpcpb.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { printSchemaList } from '../../schema-list.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
@@ -20,7 +20,7 @@ export const ls = defineCommand({
   run,
 });
 
-function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   return printSchemaList(call, ({ state }) =>
     state.alarms.map(({ memberId, alarm }) => [
       { json: 'memberID', field: 'MemberID', column: 'member id', value: memberId, cell: formatId(memberId) },

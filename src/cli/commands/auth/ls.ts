@@ -1,6 +1,6 @@
 /** The `auth ls` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { writeOut } from '../../output.ts';
 import { accessText, accessDocument, accessTable } from '../../print/access.ts';
@@ -23,7 +23,7 @@ export const ls = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const print = choosePrinter(call);
   const format = formatOf(call);

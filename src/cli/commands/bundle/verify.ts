@@ -2,7 +2,7 @@
 import { worstOutcome } from '../../../check/outcome.ts';
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
@@ -45,7 +45,7 @@ export const verify = defineCommand({
   run,
 });
 
-async function run(call: VerifyCall): Promise<Ending> {
+async function run(call: VerifyCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   const { 'from-command': command } = flags;
   if ((command === undefined) === (operands.length === 0)) {

@@ -1,7 +1,7 @@
 /** The `db buckets` command; the output matches `bbolt buckets`. */
 import type { Bucket } from '../../../format/bolt/file.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { formatText } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openRows } from '../../print/rows.ts';
@@ -18,7 +18,7 @@ export const buckets = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const path = call.operands[0]!;
   const rows = openRows<Bucket>(call, {
     text: ({ name }) => [name, '\n'],

@@ -1,9 +1,9 @@
 /** The `db check` command; the output matches `bbolt check`. */
 import type { Finding } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
-import { writeSoon } from '../../output.ts';
+import { writeBuffered } from '../../output.ts';
 import { openRows } from '../../print/rows.ts';
 
 const FLAGS = {
@@ -29,7 +29,7 @@ export const check = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   let count = 0;
   const rows = openRows<Finding>(call, {
     text: ({ message }) => [`${message}\n`],
@@ -55,6 +55,6 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
   const { checkPages } = await import('../../../ops/inspect/db/check.ts');
   await checkPages(call.operands[0]!, options, await call.context());
   rows.end();
-  if (call.flags['write-out'] === 'simple') writeSoon(count === 0 ? 'OK\n' : `${count} errors found\n`);
+  if (call.flags['write-out'] === 'simple') writeBuffered(count === 0 ? 'OK\n' : `${count} errors found\n`);
   return count === 0 ? 'good' : 'damage';
 }

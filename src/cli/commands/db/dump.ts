@@ -2,7 +2,7 @@
 import { compareBytes } from '../../../bytes/memory/order.ts';
 import type { Block } from '../../../ops/inspect/db/dump.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { PAGE_SEPARATOR } from '../../print/page-text.ts';
 import { openRows } from '../../print/rows.ts';
@@ -22,7 +22,7 @@ export const dump = defineCommand({
 
 const LINE_SIZE = 16;
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const [path, ...pages] = call.operands;
   let isFirst = true;
   const rows = openRows<Block>(call, {

@@ -1,7 +1,7 @@
 /** The `db get` command; the output matches `bbolt get`. */
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { formatBytes, formatText } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -34,7 +34,7 @@ export const get = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const path = call.operands[0]!;
   const text = call.operands.at(-1)!;
   const { format } = call.flags;

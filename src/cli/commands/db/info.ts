@@ -1,7 +1,7 @@
 /** The `db info` command; the output matches `bbolt info`. */
 import type { DatabaseInfo } from '../../../ops/inspect/db/info.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { chooseRowPrinter } from '../../print/rows.ts';
@@ -18,7 +18,7 @@ export const info = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const path = call.operands[0]!;
   const print = chooseRowPrinter<DatabaseInfo>(call, {
     text: ({ live }) => [`Page Size: ${live.pageSize}\n`],

@@ -1,7 +1,7 @@
 /** Streams the bucket tree as JSON, as `bbolt inspect` prints it. */
 import { pathOf } from '../../../format/bolt/bucket-walk.ts';
 import type { InspectedBucket } from '../../../ops/inspect/db/inspect.ts';
-import { writeSoon } from '../../output.ts';
+import { writeBuffered } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import type { ReportEntry } from '../../print/report.ts';
 
@@ -26,11 +26,11 @@ export class BucketTreePrinter {
     this.#depth = depth;
     const name = encodeJson(depth === 0 ? 'root' : bucket.label);
     text += `${this.#line(2 * depth + 1)}${this.#key('name')}${name},`;
-    return writeSoon(`${text}${this.#line(2 * depth + 1)}${this.#key('keyN')}${keyCount}`);
+    return writeBuffered(`${text}${this.#line(2 * depth + 1)}${this.#key('keyN')}${keyCount}`);
   }
 
   end(): void {
-    if (this.#depth >= 0) writeSoon(`${this.#closeTo(0)}\n`);
+    if (this.#depth >= 0) writeBuffered(`${this.#closeTo(0)}\n`);
   }
 
   /** Closes the last bucket and its ancestors up to `depth`. */

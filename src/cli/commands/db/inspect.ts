@@ -1,6 +1,6 @@
 /** The `db inspect` command; the output matches `bbolt inspect`. */
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
@@ -18,7 +18,7 @@ export const inspect = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const path = call.operands[0]!;
   const format = formatOf(call);
   const isTree = format === 'simple' || format === 'json';

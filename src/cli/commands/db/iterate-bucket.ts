@@ -1,7 +1,7 @@
 /** The `db iterate-bucket` command. */
 import type { DecodedRow } from '../../../ops/inspect/db/decoded-row.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { formatText, quotedParts } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -27,7 +27,7 @@ export const iterateBucket = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const [path, ...bucketPath] = call.operands;
   const rows = openRows<DecodedRow>(call, {
     *text({ text }) {

@@ -1,7 +1,7 @@
 /** The `db keys` command; the output matches `bbolt keys`. */
 import type { KeyRow } from '../../../ops/inspect/db/keys.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { formatBytes, formatText } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -24,7 +24,7 @@ export const keys = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const [path, ...bucketPath] = call.operands;
   const { format } = call.flags;
   const rows = openRows<KeyRow>(call, {

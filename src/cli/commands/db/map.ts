@@ -1,6 +1,6 @@
 /** The `db map` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { writeOut, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -33,7 +33,7 @@ export const map = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const path = call.operands[0]!;
   const { output } = call.flags;
   const isPicture = formatOf(call) === 'simple';

@@ -2,7 +2,7 @@
 import { UsageError } from '../../../errors.ts';
 import type { RawElement } from '../../../format/bolt/raw-pages.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { formatBytes, formatText } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -28,7 +28,7 @@ export const pageItem = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const [path, page, item] = call.operands;
   const { 'key-only': isKeyOnly, 'value-only': isValueOnly, format } = call.flags;
   if (isKeyOnly && isValueOnly)

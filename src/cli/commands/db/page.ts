@@ -5,9 +5,9 @@ import type { Note } from '../../../format/proto/annotate.ts';
 import type { ExplainedPage } from '../../../ops/inspect/db/explain.ts';
 import type { ShownPage } from '../../../ops/inspect/db/page.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
-import { writeError, writeSoon } from '../../output.ts';
+import { writeError, writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { noteEntry, noteText } from '../../print/explained.ts';
 import { PAGE_SEPARATOR, pageEntry, pageText } from '../../print/page-text.ts';
@@ -43,7 +43,7 @@ export const page = defineCommand({
   run,
 });
 
-async function run(call: PageCall): Promise<Ending> {
+async function run(call: PageCall): Promise<ExitStatus> {
   const path = call.operands[0]!;
   const pageIds = call.operands.slice(1).map((text) => readNumber(text, 'page'));
   const { all, explain } = call.flags;
@@ -106,7 +106,7 @@ async function explained(call: PageCall, pageIds: readonly number[], damage: Dam
     pageIds,
     onPage(next: ExplainedPage) {
       const heading = `${terminal.paint('bold', pageHeading(next))}\n`;
-      if (isText) writeSoon(current ? `\n${heading}` : heading);
+      if (isText) writeBuffered(current ? `\n${heading}` : heading);
       current = next.page;
     },
     onNote: (note: Note) => rows.add(note),

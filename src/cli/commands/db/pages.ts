@@ -1,7 +1,7 @@
 /** The `db pages` command; the output matches `bbolt pages`. */
 import type { ListedPage } from '../../../ops/inspect/db/pages.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openRows } from '../../print/rows.ts';
 
@@ -21,7 +21,7 @@ export const pages = defineCommand({
 
 const HEADING = 'ID       TYPE       ITEMS  OVRFLW\n======== ========== ====== ======\n';
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const path = call.operands[0]!;
   let isFirst = true;
   const rows = openRows<ListedPage>(call, {

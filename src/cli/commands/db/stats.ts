@@ -1,7 +1,7 @@
 /** The `db stats` command; the output matches `bbolt stats`. */
 import type { BucketStats } from '../../../ops/inspect/db/stats.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { chooseRowPrinter } from '../../print/rows.ts';
 import { statsEntry, statsText } from './stats-printer.ts';
@@ -18,7 +18,7 @@ export const stats = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const [path, prefix = ''] = call.operands;
   const print = chooseRowPrinter<BucketStats>(call, { text: (sums) => [statsText(sums)], entry: statsEntry });
   const damage = new DamageReport();

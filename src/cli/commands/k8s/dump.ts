@@ -1,7 +1,7 @@
 /** The `k8s dump` command. */
 import type { DumpedObject } from '../../../ops/inspect/k8s/dump.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
@@ -39,7 +39,7 @@ export const dump = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const list = openList(call);
   const [path = '', kind] = call.operands;
   const damage = new DamageReport();

@@ -3,7 +3,7 @@ import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -49,7 +49,7 @@ export const extract = defineCommand({
   run,
 });
 
-async function run(call: ExtractCall): Promise<Ending> {
+async function run(call: ExtractCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const [path = '', kind] = call.operands;
   const damage = new DamageReport();

@@ -4,7 +4,7 @@ import { toIndentedJson } from '../../../format/kube/json.ts';
 import { toYaml } from '../../../format/kube/yaml.ts';
 import { type JsonObject, stringifyJson } from '../../../format/proto/json-ids.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeError, writeOut } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -50,7 +50,7 @@ export const get = defineCommand({
   run,
 });
 
-async function run(call: GetCall): Promise<Ending | void> {
+async function run(call: GetCall): Promise<ExitStatus | void> {
   const { path, kind, name } = readOperands(call.operands);
   if (name === undefined) return await list(call);
   const print = choosePrint(call);

@@ -2,7 +2,7 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { KindRow } from '../../../ops/inspect/k8s/kinds.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
@@ -32,7 +32,7 @@ export const kinds = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const list = openList(call, { hasColumns: true });
   const [path = ''] = call.operands;
   const damage = new DamageReport();

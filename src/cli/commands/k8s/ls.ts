@@ -3,7 +3,7 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { KubeHead } from '../../../format/kube/value.ts';
 import type { ObjectRow } from '../../../ops/inspect/k8s/ls.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -38,7 +38,7 @@ export const ls = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const list = openList(call, { hasColumns: true });
   const [path = '', kind] = call.operands;
   const damage = new DamageReport();

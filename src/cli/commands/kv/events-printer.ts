@@ -1,7 +1,7 @@
 /** Streams key events in every output format. */
 import type { KeyEvent } from '../../../ops/inspect/kv/events.ts';
 import type { CommandCall } from '../../command.ts';
-import { writeSoon } from '../../output.ts';
+import { writeBuffered } from '../../output.ts';
 import { shownText } from '../../print/go-text.ts';
 import { type HexOption, writeJsonKey, writeKeyFields, writeSimpleKey } from '../../print/key-value.ts';
 import { openList } from '../../print/list.ts';
@@ -22,7 +22,7 @@ export const EVENT_PRINTERS: Record<Format, Opener> = {
   /** Matches the output of `etcdctl watch`. */
   simple: (options) => ({
     add({ type, kv }) {
-      writeSoon(`${type}\n`);
+      writeBuffered(`${type}\n`);
       return writeSimpleKey(kv, options);
     },
     end: () => {},
@@ -31,7 +31,7 @@ export const EVENT_PRINTERS: Record<Format, Opener> = {
   jsonl: () => ({
     add(event) {
       writeEvent(event);
-      return writeSoon('\n');
+      return writeBuffered('\n');
     },
     end: () => {},
   }),
@@ -40,17 +40,17 @@ export const EVENT_PRINTERS: Record<Format, Opener> = {
     let before = '[';
     return {
       add(event) {
-        writeSoon(before);
+        writeBuffered(before);
         before = ',\n';
         return writeEvent(event);
       },
-      end: () => void writeSoon(before === '[' ? '[]\n' : ']\n'),
+      end: () => void writeBuffered(before === '[' ? '[]\n' : ']\n'),
     };
   },
 
   fields: (options) => ({
     add({ type, kv, previous }) {
-      writeSoon(`"Type" : ${type}\n`);
+      writeBuffered(`"Type" : ${type}\n`);
       if (previous) writeKeyFields(previous, options, 'Prev');
       return writeKeyFields(kv, options);
     },
@@ -76,11 +76,11 @@ export const EVENT_PRINTERS: Record<Format, Opener> = {
 
 /** Writes an event with the field names of mvccpb.Event and its type as a string. */
 function writeEvent({ type, kv, previous }: KeyEvent): boolean {
-  writeSoon(`{"type":"${type}","kv":`);
+  writeBuffered(`{"type":"${type}","kv":`);
   writeJsonKey(kv);
   if (previous) {
-    writeSoon(',"prev_kv":');
+    writeBuffered(',"prev_kv":');
     writeJsonKey(previous);
   }
-  return writeSoon('}');
+  return writeBuffered('}');
 }

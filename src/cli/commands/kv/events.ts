@@ -1,8 +1,8 @@
 /** The `kv events` command. */
 import { UsageError } from '../../../errors.ts';
-import { scanOf } from '../../../store/mvcc/key-values.ts';
+import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -43,7 +43,7 @@ export const events = defineCommand({
   run,
 });
 
-async function run(call: EventsCall): Promise<Ending> {
+async function run(call: EventsCall): Promise<ExitStatus> {
   const { flags, operands, given } = call;
   const [path, key, end] = operands;
   const { 'from-rev': from, 'to-rev': to } = flags;

@@ -2,7 +2,7 @@
 import { UsageError } from '../../../errors.ts';
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../../../format/proto/rpcpb.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { contradiction, keyRangeOf } from '../../key-range.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -74,7 +74,7 @@ export const get = defineCommand({
   run,
 });
 
-async function run(call: GetCall): Promise<Ending> {
+async function run(call: GetCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   const path = operands[0]!;
   const format = formatOf(call);

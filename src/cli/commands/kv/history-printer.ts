@@ -1,7 +1,7 @@
 /** Prints the history of keys: one line per version, marked as in a diff. */
 import type { HistoryEvent } from '../../../ops/inspect/kv/history.ts';
 import type { CommandCall } from '../../command.ts';
-import { writeSoon } from '../../output.ts';
+import { writeBuffered } from '../../output.ts';
 import { keyItems } from '../../print/key-items.ts';
 import { keyText } from '../../print/key-text.ts';
 import { type ListPrinter, openList } from '../../print/list.ts';
@@ -33,7 +33,7 @@ export function openHistory(
       const line = paint(COLOURS[change], `${SIGNS[change]} ${keyText(event.key)}`);
       const text = `${String(event.revision).padStart(REVISION_WIDTH)} ${line}${paint('dim', detailsOf(event))}\n`;
       const values = event.operation === 'delete' ? [] : (event.values ?? []);
-      return writeSoon(text + valueChangeText(values, paint, INDENT));
+      return writeBuffered(text + valueChangeText(values, paint, INDENT));
     },
     end: () => {},
   };

@@ -1,7 +1,7 @@
 /** The `kv history` command. */
-import { scanOf } from '../../../store/mvcc/key-values.ts';
+import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError } from '../../output.ts';
@@ -43,7 +43,7 @@ export const history = defineCommand({
   run,
 });
 
-async function run(call: HistoryCall): Promise<Ending> {
+async function run(call: HistoryCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   const [path, key] = [operands[0]!, operands[1]!];
   const range = scanOf(keyRangeOf({ key, end: undefined }, { prefix: flags.prefix, 'from-key': false }));

@@ -2,9 +2,9 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { TreeNode } from '../../../ops/inspect/kv/tree.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
-import { writeSoon } from '../../output.ts';
+import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { visibleText, shownText } from '../../print/go-text.ts';
 import { openList } from '../../print/list.ts';
@@ -42,21 +42,21 @@ export const ls = defineCommand({
   run,
 });
 
-async function run(call: LsCall): Promise<Ending> {
+async function run(call: LsCall): Promise<ExitStatus> {
   if (call.flags.complete) return await completeNames(call);
   const list = openList(call);
   const isTree = formatOf(call) === 'simple';
   const damage = new DamageReport();
-  await walk(call, damage, (node) => (isTree ? writeSoon(treeLine(node)) : list.add(entryOf(node))));
+  await walk(call, damage, (node) => (isTree ? writeBuffered(treeLine(node)) : list.add(entryOf(node))));
   list.end();
   return damage.finish(call.operands[0]!);
 }
 
 /** Prints key names for shell completion. Errors are ignored. */
-async function completeNames(call: LsCall): Promise<Ending> {
+async function completeNames(call: LsCall): Promise<ExitStatus> {
   const offer = ({ name }: TreeNode): boolean => {
     const text = visibleText(Buffer.from(name, 'latin1'));
-    return text === undefined || writeSoon(`${text}\n`);
+    return text === undefined || writeBuffered(`${text}\n`);
   };
   await walk(call, { sink: () => {} }, offer).catch(() => {});
   return 'good';

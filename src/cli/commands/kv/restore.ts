@@ -3,10 +3,10 @@ import { statSync } from 'node:fs';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
-import { scanOf } from '../../../store/mvcc/key-values.ts';
+import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedCluster } from '../../connection-flags.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError, writeReport } from '../../output.ts';
@@ -74,7 +74,7 @@ export const restore = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const [path, key] = [operands[0]!, operands[1]!];
   const print = choosePrinter(call);

@@ -1,7 +1,7 @@
 /** The `lease ls` command. */
 import type { ListedLease } from '../../../ops/inspect/kv/leases.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { shownText } from '../../print/go-text.ts';
@@ -28,7 +28,7 @@ export const ls = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const list = openList(call);
   const path = operands[0]!;

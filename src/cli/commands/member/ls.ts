@@ -2,7 +2,7 @@
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { printSchemaList } from '../../schema-list.ts';
@@ -22,7 +22,7 @@ export const ls = defineCommand({
   run,
 });
 
-function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   return printSchemaList(call, ({ state }) => [
     // A member without a name has never started.
     ...state.members.map((member) => entryOf(member, member.name === '' ? 'unstarted' : 'started')),

@@ -2,7 +2,7 @@
 import { formatId } from '../../../format/ids.ts';
 import type { StoredField } from '../../../ops/inspect/kv/meta.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { hexText } from '../../print/go-text.ts';
 import type { ReportEntry, Item } from '../../print/report.ts';
@@ -23,7 +23,7 @@ export const ls = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { storedFields } = await import('../../../ops/inspect/kv/meta.ts');
   return printSchemaList(call, (schema, report) => storedFields(schema, report).map(entryOf));
 }

@@ -1,7 +1,7 @@
 /** The `snap dump` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
-import { writeSoon } from '../../output.ts';
+import type { ExitStatus } from '../../exit.ts';
+import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
@@ -22,7 +22,7 @@ export const dump = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const path = call.operands[0]!;
   const damage = new DamageReport();
@@ -30,10 +30,10 @@ async function run(call: CommandCall): Promise<Ending> {
   const { openInput } = await import('../../../input/input.ts');
   using input = await openInput(path, { skipsLevelCopy: true }, await call.context());
   input.damage.forEach(damage.sink);
-  const report = input.finishSync(() => dumpSnap(input.path, input.showing(damage.sink)));
+  const report = input.finishSync(() => dumpSnap(input.path, input.withDisplayPathsFor(damage.sink)));
   const format = call.flags['write-out'];
-  if (format === 'simple') for (const line of snapLines(path, report)) writeSoon(line);
-  else if (format === 'json' || format === 'jsonl') writeSoon(`${encodeJson(snapJson(path, report))}\n`);
+  if (format === 'simple') for (const line of snapLines(path, report)) writeBuffered(line);
+  else if (format === 'json' || format === 'jsonl') writeBuffered(`${encodeJson(snapJson(path, report))}\n`);
   else print({ entries: [snapEntry(path, report)] });
   return damage.finish(path, '');
 }

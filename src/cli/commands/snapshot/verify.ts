@@ -8,7 +8,7 @@ import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
 import type { verifySnapshot } from '../../../ops/snapshot/verify.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedCluster } from '../../connection-flags.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
 import { writeError, writeReport } from '../../output.ts';
@@ -59,7 +59,7 @@ export const verify = defineCommand({
   run,
 });
 
-async function run(call: VerifyCall): Promise<Ending> {
+async function run(call: VerifyCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
   const server = flags.endpoints.length > 0 ? askedCluster(flags, call.environment) : undefined;
@@ -75,7 +75,7 @@ async function run(call: VerifyCall): Promise<Ending> {
   const verifyOne = await loadVerifier(server);
   const context = await call.context();
   // A summary has one line per backup, so notices about unpacking go to the log.
-  if (!printer) context.tell = (line) => context.log.info({}, line);
+  if (!printer) context.notice = (line) => context.log.info({}, line);
   const summary = await verifySeries(inputs, {
     maxAgeMs: flags['max-age'],
     verify: (path, onFinding) =>

@@ -2,7 +2,7 @@
 import { countsAsDamage } from '../../../check/outcome.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
@@ -45,7 +45,7 @@ export const check = defineCommand({
 
 const NO_FILE: ConfigVerdict = { findings: [], quotaBytes: undefined, learnersMax: undefined };
 
-async function run(call: UpgradeCall): Promise<Ending> {
+async function run(call: UpgradeCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const { flags } = call;
   const [path = ''] = call.operands;

@@ -4,9 +4,9 @@ import type { WalDumpOptions } from '../../../ops/inspect/wal/dump.ts';
 import type { EntryType } from '../../../ops/inspect/wal/entry.ts';
 import type { StreamDecoder } from '../../../ops/inspect/wal/stream-decoder.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
-import { writeSoon } from '../../output.ts';
+import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import { type Format, formatOf } from '../../print/printer.ts';
@@ -74,7 +74,7 @@ const CONTRADICTIONS: readonly (readonly [string, readonly string[]])[] = [
   ['stream-decoder', ['write-out']],
 ];
 
-async function run(call: DumpCall): Promise<Ending> {
+async function run(call: DumpCall): Promise<ExitStatus> {
   const format = formatOf(call);
   const { flags, given, operands } = call;
   for (const [name, others] of CONTRADICTIONS) {
@@ -126,18 +126,18 @@ async function dumpSimple(call: DumpCall, options: WalDumpOptions): Promise<void
   const { dumpEntries } = await import('../../../ops/inspect/wal/dump.ts');
   try {
     await dumpEntries(call.operands[0]!, options, context, {
-      head: (head) => writeSoon(logHeadText(head, { startIndex, isDecoded: decoder !== undefined })),
+      head: (head) => writeBuffered(logHeadText(head, { startIndex, isDecoded: decoder !== undefined })),
       entry: (entry) => {
         count++;
-        writeLogEntry(entry, writeSoon);
-        return decoder ? writeDecoded(decoder, entry.data) : writeSoon('\n');
+        writeLogEntry(entry, writeBuffered);
+        return decoder ? writeDecoded(decoder, entry.data) : writeBuffered('\n');
       },
     });
     await decoder?.end();
   } finally {
     decoder?.stop();
   }
-  writeSoon(logFootText(types, count));
+  writeBuffered(logFootText(types, count));
 }
 
 /** Writes the decoder's output for an entry. Ends the line even if the decoder fails. */
@@ -147,9 +147,9 @@ async function writeDecoded(decoder: StreamDecoder, data: Uint8Array): Promise<b
     const { status, text } = await decoder.decode(data);
     rest = `\t${status}\t${text}\n`;
   } finally {
-    writeSoon(rest);
+    writeBuffered(rest);
   }
-  return writeSoon('');
+  return writeBuffered('');
 }
 
 async function dumpRows(call: DumpCall, options: WalDumpOptions): Promise<void> {
@@ -165,10 +165,10 @@ async function dumpRows(call: DumpCall, options: WalDumpOptions): Promise<void> 
 async function dumpRaw(call: DumpCall, options: WalDumpOptions): Promise<void> {
   const { dumpRecords } = await import('../../../ops/inspect/wal/dump.ts');
   const isWhole = await dumpRecords(call.operands[0]!, options, await call.context(), ({ content }) => {
-    writeRawRecord(content, writeSoon);
-    return writeSoon('');
+    writeRawRecord(content, writeBuffered);
+    return writeBuffered('');
   });
-  writeSoon(
+  writeBuffered(
     isWhole
       ? 'EOF: All entries were processed.\n'
       : 'ErrUnexpectedEOF: The last record might be corrupted, error: unexpected EOF.\n',
@@ -190,10 +190,10 @@ async function dumpJson(call: DumpCall, options: WalDumpOptions, isList: boolean
     const data = isEntry ? content.entry.data : undefined;
     const request = isEntry && data ? contentOf({ type: content.entry.type, data }) : undefined;
     if (isChosen && !(request && isOneOf(options.types, request))) return true;
-    if (isList) writeSoon(count === 0 ? '[' : ',');
+    if (isList) writeBuffered(count === 0 ? '[' : ',');
     count++;
-    writeJsonRecord(dumped, request, writeSoon);
-    return writeSoon('\n');
+    writeJsonRecord(dumped, request, writeBuffered);
+    return writeBuffered('\n');
   });
-  if (isList) writeSoon(count === 0 ? '[]\n' : ']\n');
+  if (isList) writeBuffered(count === 0 ? '[]\n' : ']\n');
 }

@@ -3,8 +3,8 @@ import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { UsageError } from '../../../errors.ts';
 import type { ExplainedGap, ExplainedRecord } from '../../../ops/inspect/wal/explain.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
-import { writeSoon } from '../../output.ts';
+import type { ExitStatus } from '../../exit.ts';
+import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { noteEntry, noteText } from '../../print/explained.ts';
 import { type ListPrinter, openList } from '../../print/list.ts';
@@ -26,7 +26,7 @@ export const explain = defineCommand({
   run,
 });
 
-async function run(call: CommandCall): Promise<Ending> {
+async function run(call: CommandCall): Promise<ExitStatus> {
   const [path = '', text = ''] = call.operands;
   const list = openList(call);
   const offset = readOffset(text);
@@ -44,21 +44,21 @@ async function run(call: CommandCall): Promise<Ending> {
   return ending === 'good' ? own : ending;
 }
 
-function show(call: CommandCall, list: ListPrinter, found: ExplainedRecord | ExplainedGap): Ending {
+function show(call: CommandCall, list: ListPrinter, found: ExplainedRecord | ExplainedGap): ExitStatus {
   const path = escapeControls(call.operands[0]!);
   const isText = call.flags['write-out'] === 'simple';
   if (found.kind === 'gap') {
     const { offset, size } = found;
     const meaning = gapText(found);
-    if (isText) writeSoon(`${path}: ${meaning}\n`);
+    if (isText) writeBuffered(`${path}: ${meaning}\n`);
     else list.add(noteEntry({ offset, size, bytes: new Uint8Array(), field: '', value: '', meaning }));
     list.end();
     return isBroken(found) ? 'damage' : 'good';
   }
   const terminal = terminalOf(call.environment);
-  if (isText) writeSoon(`${terminal.paint('bold', `${path}: ${recordText(found)}`)}\n`);
+  if (isText) writeBuffered(`${terminal.paint('bold', `${path}: ${recordText(found)}`)}\n`);
   for (const note of found.notes)
-    if (!(isText ? writeSoon(noteText(note, terminal)) : list.add(noteEntry(note)))) break;
+    if (!(isText ? writeBuffered(noteText(note, terminal)) : list.add(noteEntry(note)))) break;
   list.end();
   return found.record.fault ? 'damage' : 'good';
 }

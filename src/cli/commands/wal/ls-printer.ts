@@ -3,7 +3,7 @@ import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { EntryKind } from '../../../format/datadir.ts';
 import { formatId } from '../../../format/ids.ts';
-import { type LogReport, type SegmentReport, WALS_MAX } from '../../../ops/inspect/wal/ls.ts';
+import { type WalReport, type SegmentReport, WALS_MAX } from '../../../ops/inspect/wal/ls.ts';
 import { entryValue } from '../../print/json.ts';
 import type { ReportEntry, ReportValue } from '../../print/report.ts';
 
@@ -14,7 +14,7 @@ const OTHERS: Partial<Record<EntryKind, string>> = {
 };
 
 /** Returns the text report. */
-export function logText(report: LogReport): string {
+export function logText(report: WalReport): string {
   const { walDir, metadata, commit, snapshotIndex, segments, others } = report;
   const owner = metadata
     ? `member ${formatId(metadata.nodeId)} of cluster ${formatId(metadata.clusterId)}`
@@ -71,7 +71,7 @@ export function segmentEntry(segment: SegmentReport): ReportEntry {
 }
 
 /** Returns one JSON document with the WAL's metadata, its segments and the other files. */
-export function logJson({ segments, others, metadata, ...log }: LogReport): ReportValue {
+export function logJson({ segments, others, metadata, ...log }: WalReport): ReportValue {
   return {
     ...log,
     ...(metadata ? { memberId: formatId(metadata.nodeId), clusterId: formatId(metadata.clusterId) } : {}),

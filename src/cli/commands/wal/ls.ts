@@ -1,6 +1,6 @@
 /** The `wal ls` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
@@ -25,13 +25,13 @@ export const ls = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const path = call.operands[0]!;
   const damage = new DamageReport();
   const options = { walDir: call.flags['wal-dir'], findings: damage.sink };
-  const { listLog } = await import('../../../ops/inspect/wal/ls.ts');
-  const report = await listLog(path, options, await call.context());
+  const { listWal } = await import('../../../ops/inspect/wal/ls.ts');
+  const report = await listWal(path, options, await call.context());
   if (call.flags['write-out'] === 'simple') writeReport(logText(report));
   else if (call.flags['write-out'] === 'json') writeReport(`${encodeJson(logJson(report))}\n`);
   else print({ entries: report.segments.map(segmentEntry) });

@@ -1,7 +1,7 @@
 /** The `wal verify` command. */
 import { worstOutcome } from '../../../check/outcome.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Ending } from '../../exit.ts';
+import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
@@ -25,7 +25,7 @@ export const verify = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const walDir = call.flags['wal-dir'];
   const { verifyLogOf } = await import('../../../ops/inspect/wal/verify.ts');
   const printer = verdictPrinter(call, call.flags.json);

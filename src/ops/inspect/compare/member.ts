@@ -14,7 +14,7 @@ import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/
 import { verifyOpened } from '../../snapshot/verify.ts';
 
 /** A position in the raft log. */
-export interface LogPlace {
+export interface WalPosition {
   term: number;
   index: number;
 }
@@ -38,9 +38,9 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   /** Schema version, such as `3.6`, or undefined if this build does not know it. */
   schemaVersion: string | undefined;
   /** Last entry applied to the database. */
-  applied: LogPlace | undefined;
+  applied: WalPosition | undefined;
   /** Last entry in the WAL, or undefined if there is no WAL. */
-  last: LogPlace | undefined;
+  last: WalPosition | undefined;
   /** Commit index recorded in the WAL. */
   commit: number | undefined;
   /** Current revision, or 0 if the records are unreadable. */

@@ -3,7 +3,7 @@
  * as in a raft election: by the term of the last entry, then by its index. This module does no I/O.
  */
 import type { Agreement } from './agreement.ts';
-import type { ComparedMember, LogPlace } from './member.ts';
+import type { ComparedMember, WalPosition } from './member.ts';
 
 export interface RankedMember {
   /** Rank, starting at 1. Members that tie share a rank. */
@@ -87,13 +87,13 @@ function voteOn(
 }
 
 /** Returns the member's last WAL entry, or its last applied entry if it has no WAL. */
-const placeOf = ({ last, applied }: ComparedMember): LogPlace => last ?? applied ?? { term: 0, index: 0 };
+const placeOf = ({ last, applied }: ComparedMember): WalPosition => last ?? applied ?? { term: 0, index: 0 };
 
 /** Formats a position as `entry 33 of term 2`. The term is omitted if unknown, as in a backup of etcd 3.4. */
-export const placeText = ({ term, index }: LogPlace): string =>
+export const placeText = ({ term, index }: WalPosition): string =>
   `entry ${index}${term > 0 ? ` of term ${term}` : ''}`;
 
-const comparePlaces = (a: LogPlace, b: LogPlace): number => a.term - b.term || a.index - b.index;
+const comparePlaces = (a: WalPosition, b: WalPosition): number => a.term - b.term || a.index - b.index;
 
 function describePlace(member: ComparedMember, members: readonly ComparedMember[]): string {
   const place = placeOf(member);

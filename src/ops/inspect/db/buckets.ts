@@ -2,12 +2,12 @@
 import type { FindingSink } from '../../../errors.ts';
 import { type Bucket, bucketsIn } from '../../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
-import { readDatabase, type Taker } from './reading.ts';
+import { readDatabase, type Sink } from './reading.ts';
 
 /** Calls `onBucket` for each top-level bucket, in name order. */
 export async function listBuckets(
   path: string,
-  { report, onBucket }: { report: FindingSink; onBucket: Taker<Bucket> },
+  { report, onBucket }: { report: FindingSink; onBucket: Sink<Bucket> },
   context: Context,
 ): Promise<void> {
   await readDatabase(path, { report }, context, ({ bolt }) => {

@@ -2,7 +2,7 @@
 import type { FindingSink } from '../../../errors.ts';
 import { RawPages } from '../../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
-import { assertPages, readDatabase, type Taker } from './reading.ts';
+import { assertPages, readDatabase, type Sink } from './reading.ts';
 
 /** One page, excluding its overflow pages. */
 export interface Block {
@@ -14,7 +14,7 @@ export interface Block {
 export interface PageDumpOptions {
   report: FindingSink;
   pageIds: readonly number[];
-  onBlock: Taker<Block>;
+  onBlock: Sink<Block>;
 }
 
 /** Calls `onBlock` for each requested page. Pages beyond the end of the file are reported as damage. */

@@ -6,7 +6,7 @@ import { elementsOf, findOutside, RawPages } from '../../../format/bolt/raw-page
 import type { Note } from '../../../format/proto/annotate.ts';
 import type { Context } from '../../context.ts';
 import { pageOwnerOf, type PageOwner } from './owner.ts';
-import { assertPages, readDatabase, type Reading, type Taker } from './reading.ts';
+import { assertPages, readDatabase, type Reading, type Sink } from './reading.ts';
 import { isRevision, meaningsOf } from './row-meaning.ts';
 import { isNeeded } from './survey.ts';
 
@@ -22,7 +22,7 @@ export interface ExplainOptions {
   pageIds: readonly number[];
   /** Called for each page before its notes. */
   onPage: (page: ExplainedPage) => void;
-  onNote: Taker<Note>;
+  onNote: Sink<Note>;
 }
 
 /**

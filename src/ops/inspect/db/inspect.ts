@@ -3,7 +3,7 @@ import type { FindingSink } from '../../../errors.ts';
 import { BucketWalk, type BucketPlace } from '../../../format/bolt/bucket-walk.ts';
 import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';
 import type { Context } from '../../context.ts';
-import { readDatabase, type Taker } from './reading.ts';
+import { readDatabase, type Sink } from './reading.ts';
 
 export interface InspectedBucket {
   place: BucketPlace;
@@ -16,7 +16,7 @@ export interface InspectedBucket {
 /** Calls `onBucket` for every bucket in pre-order, starting with the root. */
 export async function inspectBuckets(
   path: string,
-  { report, onBucket }: { report: FindingSink; onBucket: Taker<InspectedBucket> },
+  { report, onBucket }: { report: FindingSink; onBucket: Sink<InspectedBucket> },
   context: Context,
 ): Promise<void> {
   await readDatabase(path, { report }, context, async ({ bolt, pacer }) => {

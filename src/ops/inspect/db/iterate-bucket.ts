@@ -4,7 +4,7 @@ import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';
 import type { Context } from '../../context.ts';
 import { type DecodedRow, decodeRow, rawRow } from './decoded-row.ts';
 import { findBucket } from './lookup.ts';
-import { readDatabase, type Taker } from './reading.ts';
+import { readDatabase, type Sink } from './reading.ts';
 
 export interface RowsOptions {
   report: FindingSink;
@@ -13,7 +13,7 @@ export interface RowsOptions {
   /** Maximum number of rows, or 0 for no limit. */
   limit: number;
   isDecoded: boolean;
-  onRow: Taker<DecodedRow>;
+  onRow: Sink<DecodedRow>;
 }
 
 const NOTHING = new Uint8Array();

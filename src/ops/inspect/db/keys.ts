@@ -3,7 +3,7 @@ import type { FindingSink } from '../../../errors.ts';
 import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';
 import type { Context } from '../../context.ts';
 import { findBucket } from './lookup.ts';
-import { readDatabase, type Taker } from './reading.ts';
+import { readDatabase, type Sink } from './reading.ts';
 
 export interface KeyRow {
   /** Key bytes, valid only during the callback. */
@@ -19,7 +19,7 @@ export interface KeysOptions {
   report: FindingSink;
   /** Bucket names, outermost first. */
   bucketPath: readonly string[];
-  onKey: Taker<KeyRow>;
+  onKey: Sink<KeyRow>;
 }
 
 /**

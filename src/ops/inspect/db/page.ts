@@ -5,7 +5,7 @@ import type { Page } from '../../../format/bolt/page.ts';
 import { findOutside, RawPages } from '../../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
 import { nextPage } from './pages.ts';
-import { assertPages, readDatabase, type Reading, type Taker } from './reading.ts';
+import { assertPages, readDatabase, type Reading, type Sink } from './reading.ts';
 import { isNeeded, type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 
 /** A readable page, or the error and kind of an unreadable one. */
@@ -24,7 +24,7 @@ export interface ShowOptions {
   report: FindingSink;
   /** Ids of the pages to show. Defaults to all pages. */
   pageIds?: readonly number[];
-  onPage: Taker<ShownPage>;
+  onPage: Sink<ShownPage>;
 }
 
 /** Calls `onPage` for each requested page. An unreadable page is reported as damage only if the page is in use. */

@@ -3,7 +3,7 @@ import type { FindingSink } from '../../../errors.ts';
 import { pageTypeName } from '../../../format/bolt/layout.ts';
 import { RawPages } from '../../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
-import { readDatabase, type Taker } from './reading.ts';
+import { readDatabase, type Sink } from './reading.ts';
 import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 
 export interface ListedPage {
@@ -18,7 +18,7 @@ export interface ListedPage {
 /** Calls `onPage` for each page in file order, skipping overflow pages. */
 export async function listPages(
   path: string,
-  { report, onPage }: { report: FindingSink; onPage: Taker<ListedPage> },
+  { report, onPage }: { report: FindingSink; onPage: Sink<ListedPage> },
   context: Context,
 ): Promise<void> {
   await readDatabase(path, { report }, context, async (reading) => {

@@ -38,7 +38,7 @@ export async function readDatabase<T>(
 ): Promise<T> {
   using input = await openInput(path, {}, context);
   return await input.finish(
-    readOpenedDatabase(input, { ...options, report: input.showing(options.report) }, read),
+    readOpenedDatabase(input, { ...options, report: input.withDisplayPathsFor(options.report) }, read),
   );
 }
 
@@ -74,7 +74,7 @@ export async function readOpenedDatabase<T>(
 }
 
 /** A callback that receives each result. It returns false to stop the iteration. */
-export type Taker<T> = (found: T) => boolean;
+export type Sink<T> = (found: T) => boolean;
 
 /** Throws `bolt.not-found` for a page beyond both the high-water mark and the end of the file. */
 export function assertPages({ bolt, database }: Reading, pageIds: readonly number[]): void {

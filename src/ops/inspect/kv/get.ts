@@ -10,7 +10,7 @@ import type { RangeRequest } from '../../../format/proto/rpcpb.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { planOf, type RangePlan } from '../../../store/apply/range-plan.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
-import { scanOf } from '../../../store/mvcc/key-values.ts';
+import { scanOf } from '../../../store/mvcc/store.ts';
 import type { Context } from '../../context.ts';
 import { headerOf } from './header.ts';
 import { type Order, OrderedKeys } from './ordered.ts';

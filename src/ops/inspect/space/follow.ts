@@ -10,8 +10,8 @@ import type { PageMeasure } from './pages.ts';
 export type LeadingWalk = (follower: WalkFollower) => Promise<unknown>;
 
 /**
- * Returns the measured pages and the keys when the walk ends, which can be before `lead` has finished. Returns undefined
- * if pages are damaged or the keys could not be stored. The caller must then walk the file itself.
+ * Returns the measured pages and the keys when the walk ends, which can be before `lead` has finished. Returns
+ * undefined if pages are damaged or the keys could not be stored. The caller must then walk the file itself.
  */
 export async function followWalk(
   lead: LeadingWalk,

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { restoreCommand } from '../../../check/advice.ts';
-import type { Input } from '../../../member/paths.ts';
+import type { InputPaths } from '../../../member/paths.ts';
 import type { ObstacleKind } from '../../../member/upgrade.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
 import { rebuildSteps } from '../../cluster-rebuild.ts';
@@ -11,7 +11,7 @@ import { pathBetween } from './order.ts';
 export interface Situation {
   /** Input path, for use in suggested commands. */
   path: string;
-  input: Input;
+  input: InputPaths;
   walDir: string | undefined;
   from: Version;
   to: Version;

@@ -9,14 +9,14 @@ import { CorruptError, type Finding, type FindingSink, ToolError } from '../../.
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { MemberState } from '../../../member/member-state.ts';
-import { type Input } from '../../../member/paths.ts';
+import { type InputPaths } from '../../../member/paths.ts';
 import { readBeside, schemaOf } from '../../../member/reader.ts';
 import { changedWhileRead, hasChanged, openDatabase } from '../../../store/database.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
 
 export interface UpgradeInput {
-  input: Input;
+  input: InputPaths;
   isRunning: boolean;
   schema: SchemaState;
   /** Database size that a server compares with its quota. */
@@ -72,7 +72,7 @@ async function readOnce(
   try {
     const schema = schemaOf(database, report);
     if (hasChanged(database)) return moved();
-    const member = await memberOf(input, schema, isRunning, context);
+    const member = await readMemberState(input, schema, isRunning, context);
     const isStill =
       fingerprint === undefined || (opened.fingerprint() === fingerprint && !hasChanged(database));
     // Retry after an error from a running member, because it may be writing a WAL record or purging old files.
@@ -86,8 +86,8 @@ async function readOnce(
   }
 }
 
-async function memberOf(
-  { memberDir, walDir }: Input,
+async function readMemberState(
+  { memberDir, walDir }: InputPaths,
   schema: SchemaState,
   isRunning: boolean,
   { log, progress, signal }: Context,

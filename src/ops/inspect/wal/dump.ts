@@ -16,9 +16,9 @@ import type { Context } from '../../context.ts';
 import { EntriesInForce } from './effective-entries.ts';
 import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
 import { entryIndexOf, type RecordContent, recordContent } from './record.ts';
-import { type OpenLog, openLog, walkLog } from './walk.ts';
+import { type OpenWal, openWal, walkWal } from './walk.ts';
 
-interface LogRange {
+interface WalRange {
   /** First index to include. */
   startIndex?: number | undefined;
   /** First index to exclude. */
@@ -31,7 +31,7 @@ interface LogOptions {
   findings: FindingSink;
 }
 
-export interface WalDumpOptions extends LogOptions, LogRange {
+export interface WalDumpOptions extends LogOptions, WalRange {
   /** File name of the snapshot to start from instead of the newest. Ignored if `startIndex` is set. */
   snapshot?: string | undefined;
   types: readonly EntryType[];
@@ -76,7 +76,7 @@ export async function dumpEntries(
 ): Promise<void> {
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.damage.forEach(options.findings);
-  const findings = input.showing(options.findings);
+  const findings = input.withDisplayPathsFor(options.findings);
   await input.finish(visitEntries(input, { ...options, findings }, visitor));
 }
 
@@ -91,17 +91,17 @@ async function visitEntries(
   const snapDir = memberDir === undefined ? undefined : join(memberDir, 'snap');
   const snapshot = startIndex === undefined ? startingSnapshot(snapDir, options) : undefined;
   const after = startIndex === undefined ? (snapshot?.index ?? 0) : startIndex - 1;
-  const log = from(openLog(walDir), after);
+  const log = from(openWal(walDir), after);
 
   const inForce = new EntriesInForce();
   const first = { label: `reading ${walDir}`, findings: () => {} };
-  const { metadata, state, window } = await walkLog(log, first, context, (event) => {
+  const { metadata, state, window } = await walkWal(log, first, context, (event) => {
     if (event.kind === 'entry') inForce.add(event.index);
   });
   const { count, last } = inForce.within({ after, before });
   visitor.head({ snapshot, metadata, state, entryCount: count, lastIndex: last });
 
-  await walkLog(log, { label: `dumping ${walDir}`, findings, window }, context, (event) => {
+  await walkWal(log, { label: `dumping ${walDir}`, findings, window }, context, (event) => {
     if (event.kind !== 'entry') return true;
     const { term, index, type, data } = event;
     const isInForce = inForce.next(index);
@@ -114,7 +114,7 @@ async function visitEntries(
 }
 
 /** Drops the segments before the one that contains index `after`. */
-function from(log: OpenLog, after: number): OpenLog {
+function from(log: OpenWal, after: number): OpenWal {
   const first = log.segments.findLastIndex(({ index }) => index <= after);
   return { ...log, segments: log.segments.slice(Math.max(0, first)) };
 }
@@ -167,27 +167,27 @@ export interface DumpedRecord {
  */
 export async function dumpRecords(
   path: string,
-  options: LogOptions & LogRange,
+  options: LogOptions & WalRange,
   context: Context,
   visit: (record: DumpedRecord) => Answer,
 ): Promise<boolean> {
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.damage.forEach(options.findings);
-  const findings = input.showing(options.findings);
+  const findings = input.withDisplayPathsFor(options.findings);
   return await input.finish(visitRecords(input, { ...options, findings }, visit));
 }
 
 async function visitRecords(
   input: OpenedInput,
-  { findings, startIndex = 0, endIndex = Infinity }: LogOptions & LogRange,
+  { findings, startIndex = 0, endIndex = Infinity }: LogOptions & WalRange,
   visit: (record: DumpedRecord) => Answer,
 ): Promise<boolean> {
   const { context } = input;
-  const log = openLog(input.walFiles.walDir);
+  const log = openWal(input.walFiles.walDir);
   let number = 0;
   let file = '';
   const options = { hasRecords: true, findings, label: `dumping ${log.walDir}` };
-  const { end } = await walkLog(log, options, context, (event, { lastIndex }) => {
+  const { end } = await walkWal(log, options, context, (event, { lastIndex }) => {
     if (event.kind !== 'record') return true;
     const { record, at } = event;
     number = at.file === file ? number + 1 : 1;

@@ -9,7 +9,7 @@ import { internalRaftRequest } from '../../../format/proto/rpcpb.ts';
 import { v2Request } from '../../../format/proto/v2pb.ts';
 import { record as recordMessage, walSnapshot } from '../../../format/proto/walpb.ts';
 import { FRAME_WORD_SIZE, RECORD_TYPE } from '../../../format/wal/layout.ts';
-import { LogReader } from '../../../format/wal/reader.ts';
+import { WalReader } from '../../../format/wal/reader.ts';
 import type { SegmentEnd, WalRecord } from '../../../format/wal/segment.ts';
 import { contentOf } from './entry.ts';
 import { recordContent } from './record.ts';
@@ -51,7 +51,7 @@ export function explainOffset(path: string, offset: number): ExplainedRecord | E
 
 function findRecord(source: Source, offset: number): ExplainedRecord | ExplainedGap {
   const segment = { sequence: 0, index: 0, path: source.name, open: () => openFile(source.name) };
-  const reader = new LogReader([segment], { hasRecords: true, findings: () => {} });
+  const reader = new WalReader([segment], { hasRecords: true, findings: () => {} });
   let recordCount = 0;
   let crcBefore = 0;
   let end = 0;

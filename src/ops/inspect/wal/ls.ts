@@ -5,11 +5,11 @@ import type { FindingSink } from '../../../errors.ts';
 import { type EntryKind, kindOfPath } from '../../../format/datadir.ts';
 import type { Metadata } from '../../../format/proto/memberpb.ts';
 import { oldSegments } from '../../../format/wal/name.ts';
-import { highestIndex, type LogEvent } from '../../../format/wal/reader.ts';
+import { highestIndex, type WalEvent } from '../../../format/wal/reader.ts';
 import type { SegmentEnd } from '../../../format/wal/segment.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import type { Context } from '../../context.ts';
-import { openLog, walkLog } from './walk.ts';
+import { openWal, walkWal } from './walk.ts';
 
 /** Default of etcd's `--max-wals`. */
 export const WALS_MAX = 5;
@@ -36,7 +36,7 @@ export interface SegmentReport {
   isOld: boolean;
 }
 
-export interface LogReport {
+export interface WalReport {
   walDir: string;
   metadata: Metadata | undefined;
   /** Commit index of the last hard state. */
@@ -58,18 +58,18 @@ interface ListOptions {
  * Lists the segments of a WAL and reports damage to `findings`. Throws an `io.` error if a file cannot be read, and
  * `backup.changing` if the WAL changes while it is read.
  */
-export async function listLog(path: string, options: ListOptions, context: Context): Promise<LogReport> {
+export async function listWal(path: string, options: ListOptions, context: Context): Promise<WalReport> {
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.damage.forEach(options.findings);
-  return await input.finish(listOpened(input, input.showing(options.findings)));
+  return await input.finish(listOpened(input, input.withDisplayPathsFor(options.findings)));
 }
 
-async function listOpened(input: OpenedInput, findings: FindingSink): Promise<LogReport> {
+async function listOpened(input: OpenedInput, findings: FindingSink): Promise<WalReport> {
   const { context } = input;
-  const log = openLog(input.walFiles.walDir);
+  const log = openWal(input.walFiles.walDir);
   const ranges = new Map<string, EntryRange>();
   const options = { label: `reading ${log.walDir}`, findings };
-  const reader = await walkLog(log, options, context, (event) => extend(ranges, event));
+  const reader = await walkWal(log, options, context, (event) => extend(ranges, event));
   const snapshotIndex = highestIndex(reader.validSnapshots());
   const names = log.segments.map((segment) => basename(segment.path));
   const old = new Set(oldSegments(names, { walsMax: WALS_MAX, released: snapshotIndex }));
@@ -96,7 +96,7 @@ async function listOpened(input: OpenedInput, findings: FindingSink): Promise<Lo
   };
 }
 
-function extend(ranges: Map<string, EntryRange>, event: LogEvent): void {
+function extend(ranges: Map<string, EntryRange>, event: WalEvent): void {
   if (event.kind !== 'entry') return;
   const { index, term, at } = event;
   const range = ranges.get(at.file);

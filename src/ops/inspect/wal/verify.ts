@@ -1,6 +1,6 @@
 /** `wal verify`: verifies a WAL and checks that it matches the other files of its member. */
 import type { Layer, VerifyReport } from '../../../check/report.ts';
-import { verifyLog } from '../../../check/verify-wal.ts';
+import { verifyWal } from '../../../check/verify-wal.ts';
 import type { Finding } from '../../../errors.ts';
 import { openInput } from '../../../input/input.ts';
 import type { Context } from '../../context.ts';
@@ -22,13 +22,13 @@ export async function verifyLogOf(
   try {
     using input = await openInput(path, options, context);
     const { walDir, databaseCopy, damage } = input;
-    const checking = verifyLog(input.path, {
+    const checking = verifyWal(input.path, {
       walDir,
       databaseCopy,
       damage,
       signal: context.signal,
       progress: context.progress?.(`verifying the WAL of ${path}`),
-      onFinding: onFinding && input.showing(onFinding),
+      onFinding: onFinding && input.withDisplayPathsFor(onFinding),
     });
     return withRecoverCommand(reportForEngine(await input.finish(checking), input), options);
   } catch (error) {

@@ -6,11 +6,11 @@ import { statSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { type FindingSink, ToolError } from '../../../errors.ts';
-import { listSegments, type LogEvent, LogReader, type Segment } from '../../../format/wal/reader.ts';
+import { listSegments, type WalEvent, WalReader, type Segment } from '../../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 
 /** A listing of a WAL directory. */
-export interface OpenLog {
+export interface OpenWal {
   walDir: string;
   segments: readonly Segment[];
   /** Names of the files in the directory that are not segments. */
@@ -23,7 +23,7 @@ export interface OpenLog {
 const CLOCK_TICK_MS = 20;
 
 /** Lists a WAL directory. Throws `wal.sequence` if it has no segments. */
-export function openLog(walDir: string): OpenLog {
+export function openWal(walDir: string): OpenWal {
   const { segments, others } = listSegments(walDir);
   const last = segments.at(-1);
   if (!last) {
@@ -51,7 +51,7 @@ function sizeOf(path: string): number {
 }
 
 export interface WalWalkOptions {
-  /** Passed to `LogReader` as its `hasRecords` option. */
+  /** Passed to `WalReader` as its `hasRecords` option. */
   hasRecords?: boolean;
   window?: Uint8Array | undefined;
   /** Receives findings in WAL order. */
@@ -60,21 +60,21 @@ export interface WalWalkOptions {
 }
 
 /** A callback that receives each event. It returns false to stop. */
-export type LogVisitor = (event: LogEvent, reader: LogReader) => boolean | void | Promise<boolean | void>;
+export type WalVisitor = (event: WalEvent, reader: WalReader) => boolean | void | Promise<boolean | void>;
 
 /** Calls `visit` for each event in the WAL. Returns the reader, which holds the state accumulated during the walk. */
-export async function walkLog(
-  log: OpenLog,
+export async function walkWal(
+  log: OpenWal,
   { label, findings, hasRecords = false, window }: WalWalkOptions,
   context: Context,
-  visit: LogVisitor,
-): Promise<LogReader> {
+  visit: WalVisitor,
+): Promise<WalReader> {
   const last = log.segments.at(-1)!;
   await waitForClockTick(last.path);
   const isMoving = (): boolean => fingerprintOf(last.path) !== log.fingerprint;
   const isWritten = (file: string | undefined): boolean => file === last.path && isMoving();
   let hasChanged = false;
-  const reader = new LogReader(log.segments, {
+  const reader = new WalReader(log.segments, {
     hasRecords,
     window,
     findings: (finding) => {

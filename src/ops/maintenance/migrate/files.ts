@@ -10,7 +10,7 @@ import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { encodeSnapFile, formatSnapName } from '../../../format/snap/file.ts';
 import { encodeV2Store } from '../../../format/snap/v2store.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
-import { type MemberLog, readSegments } from '../../../member/reader.ts';
+import { type MemberWal, readSegments } from '../../../member/reader.ts';
 import type { Fix } from '../../../member/upgrade-fix.ts';
 import { assertUnchanged, openDatabase } from '../../../store/database.ts';
 import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../../store/new-file.ts';
@@ -88,7 +88,7 @@ export function stageSnap(
 /** Stages a copy of the last segment, with the records of a fix after its last intact record. Reads the WAL back. */
 export async function stageSegment(
   disk: Disk,
-  log: MemberLog,
+  log: MemberWal,
   fix: Fix,
   target: MinorVersion,
   pacer: Pacer,

@@ -1,4 +1,6 @@
-/** The steps of defrag, migrate and convert that differ between bbolt and LevelDB. A command selects the engine once. */
+/**
+ * The steps of defrag, migrate and convert that differ between bbolt and LevelDB. A command selects the engine once.
+ */
 import { type Disk, type Owner } from '../../../bytes/disk/disk.ts';
 import type { LockOptions } from '../../../bytes/disk/lock.ts';
 import { ownedDisk } from '../../../bytes/disk/ownership.ts';

@@ -7,7 +7,7 @@ import { latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
-import { openRemnant } from '../../../input/damaged-input.ts';
+import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { isDataError } from '../../../state/base.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
@@ -76,7 +76,7 @@ function revisionAbove(revision: number, old: readonly OldRevision[]): number {
 }
 
 async function readOldDirectory(path: string, context: Context): Promise<OldRevision> {
-  using input = await openRemnant(path, {}, context);
+  using input = await openDamagedInput(path, {}, context);
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
   if (input.isLocked())
     throw new RefusedError('lock.held', `cannot read the last revision of ${path}: etcd is running on it`, {

@@ -24,7 +24,9 @@ import type { MemberTarget, RestoreTarget } from './target.ts';
 
 export interface NewClusterOptions {
   target: RestoreTarget;
-  /** Members of the new cluster, in the form `name=url,name=url,…`. For `allMembers`, the default is those of the input. */
+  /**
+   * Members of the new cluster, in the form `name=url,name=url,…`. For `allMembers`, the default is those of the input.
+   */
   initialCluster?: string | undefined;
   /** Defaults to a random token if this run makes the whole cluster, and to `etcd-cluster` otherwise. */
   token?: string | undefined;

@@ -11,7 +11,7 @@ import { encodeMember, type Member } from '../../../format/proto/member-json.ts'
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../format/proto/raftpb.ts';
 import { formatSnapName, readSnapFile } from '../../../format/snap/file.ts';
 import { formatSegmentName } from '../../../format/wal/name.ts';
-import { listSegments, LogReader } from '../../../format/wal/reader.ts';
+import { listSegments, WalReader } from '../../../format/wal/reader.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
 import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
 import { snapBytes, snapPath, v2StoreBytes, zerosOf } from '../../../member/snap-file.ts';
@@ -87,7 +87,7 @@ function verifyWrittenLog({ cluster, member, walDir }: RestoredFiles, sizeBytes:
     ...segment,
     open: () => prefixOf(segment.open(), sizeBytes),
   }));
-  const reader = new LogReader(segments);
+  const reader = new WalReader(segments);
   for (const event of reader.events()) void event;
   const isLogRight =
     reader.metadata?.nodeId === member.id &&

@@ -4,7 +4,7 @@
  */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
-import { openRemnant } from '../../../input/damaged-input.ts';
+import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
 import { isDataError } from '../../../state/base.ts';
@@ -20,7 +20,7 @@ export interface OldMembers {
 export async function readOldMembers(paths: readonly string[], context: Context): Promise<OldMembers[]> {
   const found: OldMembers[] = [];
   for (const path of paths) {
-    using input = await openRemnant(path, {}, context);
+    using input = await openDamagedInput(path, {}, context);
     const members = await readDirectoryMembers(input);
     if (members) found.push({ path, members });
   }

@@ -6,7 +6,7 @@ import { realDisk } from '../../../../src/bytes/disk/disk.ts';
 import { formatSegmentName } from '../../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../../src/format/wal/writer.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
-import { listLog } from '../../../../src/ops/inspect/wal/ls.ts';
+import { listWal } from '../../../../src/ops/inspect/wal/ls.ts';
 import { scratch } from '../../../support/scratch.ts';
 
 /** Writes segments of ten entries each, starting at index 1. */
@@ -31,7 +31,7 @@ test('lists the contents of each segment and marks those that a server would pur
   writeFileSync(join(directory, '0.tmp'), 'x'.repeat(100));
   mkdirSync(join(directory, 'lost+found'));
   const options = { findings: ({ message }: { message: string }) => assert.fail(message) };
-  const report = await listLog(directory, options, plainContext());
+  const report = await listWal(directory, options, plainContext());
   assert.deepEqual([report.commit, report.snapshotIndex, report.segments.length], [80, 25, 8]);
   assert.deepEqual(report.segments[2]!.entries, { firstIndex: 21, lastIndex: 30, firstTerm: 3, lastTerm: 3 });
   // A server keeps the last five segments, and every segment from the snapshot on.

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
 import { ToolError } from '../../../../src/errors.ts';
 import { plainContext } from '../../../../src/ops/context.ts';
-import { openLog, walkLog } from '../../../../src/ops/inspect/wal/walk.ts';
+import { openWal, walkWal } from '../../../../src/ops/inspect/wal/walk.ts';
 import { FrameBuffer } from '../../../../src/server/raft-log/frames.ts';
 import { SEGMENT_0 } from '../../../check/directories.ts';
 import { scratch } from '../../../support/scratch.ts';
@@ -44,7 +44,7 @@ test('reads a growing WAL without wrong entries or false findings', async (t) =>
     let last = 0;
     let isFirst = true;
     try {
-      await walkLog(openLog(directory), options, plainContext(), (event) => {
+      await walkWal(openWal(directory), options, plainContext(), (event) => {
         // Without a write during the walk, a partial record is a torn record, and the walk must report it.
         if (isFirst) append(100 + turn);
         isFirst = false;
@@ -70,5 +70,5 @@ test('reads a growing WAL without wrong entries or false findings', async (t) =>
 });
 
 test('rejects a directory without segments', (t) => {
-  assert.throws(() => openLog(scratch(t)), { code: 'wal.sequence', hint: /--wal-dir/ });
+  assert.throws(() => openWal(scratch(t)), { code: 'wal.sequence', hint: /--wal-dir/ });
 });

@@ -6,7 +6,7 @@ import { CorruptError } from '../../../src/errors.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import type { KeyChange } from '../../../src/store/mvcc/key-change.ts';
-import { KeyValues, rangeOf } from '../../../src/store/mvcc/key-values.ts';
+import { MvccStore, rangeOf } from '../../../src/store/mvcc/store.ts';
 import { decodeMark } from '../../../src/store/mvcc/marks.ts';
 import { latin1 } from '../../support/bolt-spec.ts';
 import * as fc from '../../support/fast-check.ts';
@@ -17,7 +17,7 @@ type Rows = Array<[key: string, value: string]>;
 
 interface Opened {
   overlay: Overlay;
-  keys: KeyValues;
+  keys: MvccStore;
 }
 
 async function openStore(
@@ -26,7 +26,7 @@ async function openStore(
 ): Promise<Opened> {
   const file = buildDatabase({ records, buckets: { meta: compactedAt(marks) }, pageSize: 1024 });
   const overlay = new Overlay(new BoltView(new MemorySource(file)));
-  const keys = await KeyValues.open(overlay, new Pacer());
+  const keys = await MvccStore.open(overlay, new Pacer());
   keys.pending?.finish();
   return { overlay, keys };
 }
@@ -50,10 +50,10 @@ function markOf(overlay: Overlay, name: string): number | undefined {
 }
 
 const single = (key: string): ReturnType<typeof rangeOf> => rangeOf(text(key), new Uint8Array());
-const namesIn = (keys: KeyValues, key: string, end: string): string[] =>
+const namesIn = (keys: MvccStore, key: string, end: string): string[] =>
   keys.range(rangeOf(text(key), text(end))).map(({ key: name }) => name);
 
-function runStep(keys: KeyValues, step: Step): void {
+function runStep(keys: MvccStore, step: Step): void {
   if (step.kind === 'transaction') {
     keys.change((change) => {
       for (const { key, isDeletion } of step.changes) {
@@ -67,7 +67,7 @@ function runStep(keys: KeyValues, step: Step): void {
   if (revision > keys.compactRevision && revision > 0) keys.compact(revision).finish();
 }
 
-function liveOf(keys: KeyValues): string[] {
+function liveOf(keys: MvccStore): string[] {
   return keys
     .range(rangeOf(text('\0'), text('\0')))
     .map(
@@ -115,7 +115,7 @@ describe('a random history', () => {
         fc.pre(keys.revision === first.revision);
         for (const step of steps.slice(at)) runStep(keys, step);
         assertLike({ overlay, keys }, play({ steps }));
-        assert.deepEqual(liveOf(await KeyValues.open(overlay, new Pacer())), liveOf(keys));
+        assert.deepEqual(liveOf(await MvccStore.open(overlay, new Pacer())), liveOf(keys));
       }),
       { numRuns: 300 },
     );
@@ -364,7 +364,7 @@ describe('throws on damage', () => {
 
   test('a malformed mark', async () => {
     const file = buildDatabase({ buckets: { meta: [[text('finishedCompactRev'), text('x')]] } });
-    await assert.rejects(KeyValues.open(new Overlay(new BoltView(new MemorySource(file))), new Pacer()), {
+    await assert.rejects(MvccStore.open(new Overlay(new BoltView(new MemorySource(file))), new Pacer()), {
       code: 'mvcc.compaction',
     });
   });

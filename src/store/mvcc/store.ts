@@ -84,7 +84,7 @@ export interface StepOptions {
   meter: Meter;
 }
 
-const LATELY_SIZE = 4 << 20;
+const CACHE_SIZE = 4 << 20;
 /** Number of records after which a walk bypasses the cache, which it would only displace. */
 const CACHED_COUNT = 128;
 /** Cost of finding a key in the index and of looking up its record, as a number of bytes that take as long. */
@@ -108,7 +108,7 @@ export class KeyTally {
   putBytes = 0;
 }
 
-export class KeyValues {
+export class MvccStore {
   /** Main revision of the last change. */
   revision: number;
   /** Reads below this revision are rejected; −1 if the store was never compacted. */
@@ -120,7 +120,7 @@ export class KeyValues {
   onRevision: ((revision: number, changes: readonly Change[]) => void) | undefined;
   readonly #backend: Backend;
   readonly #keys: KeyIndex;
-  readonly #lately = new StoredCache(LATELY_SIZE);
+  readonly #cache = new StoredCache(CACHE_SIZE);
   /** Whether a change is in progress. The index may then be ahead of `revision`. */
   #isChanging = false;
   /** The most recently started compaction. */
@@ -140,8 +140,8 @@ export class KeyValues {
   }
 
   /** Indexes all records. An unfinished compaction becomes {@link pending}. Throws `CorruptError`. */
-  static async open(backend: Backend, pacer: Pacer): Promise<KeyValues> {
-    return new KeyValues(backend, await indexRecords(backend, pacer));
+  static async open(backend: Backend, pacer: Pacer): Promise<MvccStore> {
+    return new MvccStore(backend, await indexRecords(backend, pacer));
   }
 
   #mark(key: string): number | undefined {
@@ -307,13 +307,13 @@ export class KeyValues {
     const keys = this.#keys;
     keys.seek(id, past);
     const { main, sub, isNewest } = keys;
-    const known = isNewest ? this.#lately.get(id, main, sub) : undefined;
+    const known = isNewest ? this.#cache.get(id, main, sub) : undefined;
     if (known) return known;
     const bytes = this.#record();
     if (isNewest) {
       // Copies the bytes, because a cached view would retain its whole buffer.
       const stored = { ...this.#head(id), bytes: bytes.slice() };
-      this.#lately.set(id, sub, stored);
+      this.#cache.set(id, sub, stored);
       return stored;
     }
     const { createRevision, version, leaseLow, leaseHigh } = viewKeyValue(bytes);
@@ -334,7 +334,7 @@ export class KeyValues {
         keys: this.#keys,
         onLease: this.onLease,
         ids: (range) => this.#ids(range),
-        isHeard: this.onRevision !== undefined,
+        hasListener: this.onRevision !== undefined,
         tally: this.tally,
       },
       this.revision + 1,
@@ -344,7 +344,7 @@ export class KeyValues {
     this.#isChanging = false;
     if (change.count === 0) return;
     this.revision++;
-    this.onRevision?.(this.revision, change.told);
+    this.onRevision?.(this.revision, change.changes);
   }
 
   /** Starts a compaction, which keeps `revision` and later ones readable. Throws `mvcc.compacted` or `mvcc.future`. */
