@@ -2,7 +2,7 @@
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { Layer, VerifyReport, Verdict } from './check/report.ts';
-export { plainContext, type Context, type Log } from './ops/context.ts';
+export { plainContext, type Context, type Log } from './input/context.ts';
 export { snapshotStatus, type StatusReport } from './ops/snapshot/status.ts';
 export { verifySnapshot, type VerifySnapshotOptions } from './ops/snapshot/verify.ts';
 export { hashKV, type HashKVOptions, type HashKVReport } from './ops/inspect/hashkv.ts';

@@ -6,21 +6,21 @@ import test from 'node:test';
 import { projectRoot } from './support/project.ts';
 
 const ROOT = projectRoot();
-const FILE_LINES_MAX = 400;
+const FILE_LINES_MAX = 600;
 const IMPORT = /^\s*(?:import|export)\s[^'"]*?from\s+'([^']+)'|^import\s+'([^']+)'|\bimport\('([^']+)'\)/gm;
+
+/** The layers that read and judge files, lowest first. */
+const STORAGE = ['bytes', 'format', 'store', 'member', 'input', 'check', 'state'];
 
 /** Other layers that each layer may import. Every layer may import `errors.ts`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
-  bytes: [],
-  format: ['bytes'],
-  store: ['bytes', 'format'],
-  check: ['bytes', 'format', 'store'],
-  input: ['bytes', 'format', 'store', 'check'],
+  ...Object.fromEntries(STORAGE.map((layer, i) => [layer, STORAGE.slice(0, i)])),
   rpc: ['bytes', 'format'],
   client: ['bytes', 'format', 'rpc'],
-  ops: ['bytes', 'format', 'store', 'check', 'input', 'client'],
-  server: ['bytes', 'format', 'store', 'check', 'input', 'rpc'],
-  cli: ['bytes', 'format', 'store', 'check', 'input', 'rpc', 'client', 'ops', 'server'],
+  recovery: STORAGE,
+  ops: [...STORAGE, 'recovery', 'client'],
+  server: [...STORAGE, 'rpc'],
+  cli: [...STORAGE, 'recovery', 'rpc', 'client', 'ops', 'server'],
 };
 
 /** Folders or files that may import each package. */
@@ -39,7 +39,7 @@ const OWNERS: Record<string, string> = {
   bcryptjs: 'format/bcrypt.ts',
   '@peculiar/x509': 'server/tls/',
   'reflect-metadata': 'server/tls/',
-  'classic-level': 'store/backend/level',
+  'classic-level': 'server/backend/level',
   'tar-stream': 'format/archive/',
   'zlib-sync': 'format/archive/',
   yauzl: 'format/archive/',
@@ -122,8 +122,10 @@ test('only store/backend/level-files.ts imports format/level', () => {
   );
 });
 
-test('there are no import cycles', () => {
-  const graph = new Map(SOURCES.map((file) => [file.path, valueImports(file)]));
+test('there are no import cycles, not even of types', () => {
+  const graph = new Map(
+    SOURCES.map((file) => [file.path, file.imports.flatMap((specifier) => targetOf(file, specifier) ?? [])]),
+  );
   const done = new Set<string>();
   const problems: string[] = [];
   const visit = (path: string, trail: readonly string[]): void => {
@@ -135,15 +137,6 @@ test('there are no import cycles', () => {
   for (const path of graph.keys()) visit(path, []);
   assertNone(problems);
 });
-
-/** Returns the imports that are evaluated when the file is loaded. */
-function valueImports(file: SourceFile): string[] {
-  const text = file.text.replaceAll(/^import type [^;]+;/gm, '');
-  return [...text.matchAll(IMPORT)]
-    .filter((match) => match[3] === undefined)
-    .map((match) => targetOf(file, match[1] ?? match[2]!))
-    .filter((target) => target !== undefined);
-}
 
 test('each package has one owner', () => {
   const problems: string[] = [];

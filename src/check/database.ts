@@ -10,6 +10,7 @@ import { checkFreelist } from '../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
 import type { Page } from '../format/bolt/page.ts';
 import { CLAIM } from '../format/bolt/reachable-pages.ts';
+import type { ByteLine } from '../input/byte-line.ts';
 import type { Database } from '../store/database.ts';
 import { type CompactionMarks, readMarks } from '../store/mvcc/marks.ts';
 import type { RowHash } from '../store/rewrite.ts';
@@ -17,7 +18,6 @@ import { LeaseIdSet } from '../store/schema/lease-ids.ts';
 import { type Row, RowCollector } from '../store/schema/rows.ts';
 import { HistoryCheck } from './history.ts';
 import { checkLeaseRows } from './leases.ts';
-import type { ByteLine } from './report.ts';
 
 /** Sinks of the requested layers. */
 export interface DatabaseSinks {

@@ -1,7 +1,8 @@
 /** The report of verify: findings by layer, an account of all bytes, and a verdict. */
-import type { Pacer } from '../bytes/work/pacer.ts';
 import type { Finding, FindingSink, Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
+import type { ByteLine } from '../input/byte-line.ts';
+import type { InputKind } from '../member/paths.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { Origin } from '../store/schema/origin.ts';
 
@@ -11,9 +12,6 @@ export type Layer = (typeof LAYERS)[number];
 
 /** `CHANGED WHILE READ` means that the input has a concurrent writer, so its health is unknown. */
 export type Verdict = 'GOOD' | 'GOOD with notes' | 'DAMAGED' | 'UNREADABLE' | 'CHANGED WHILE READ';
-
-/** A `log directory` holds only WAL segments. */
-export type InputKind = 'backup' | 'database' | 'data directory' | 'member directory' | 'log directory';
 
 export interface LayerReport {
   layer: Layer;
@@ -26,22 +24,6 @@ export interface LayerReport {
   fatal: number;
   lossy: number;
   notes: number;
-}
-
-/** Check of the original files of a LevelDB that is read through a bbolt copy. */
-export interface LevelCheck {
-  /** Total size of the files. */
-  sizeBytes: number;
-  /** Reads all files and returns an account of their bytes. */
-  run: (sink: FindingSink, pacer: Pacer) => Promise<ByteLine[]>;
-}
-
-/** One category of bytes. Every byte of the input is counted in exactly one line. */
-export interface ByteLine {
-  what: string;
-  bytes: number;
-  /** `skipped`: deliberately not read, because the content does not matter. */
-  status: 'checked' | 'skipped';
 }
 
 export interface StartReport {

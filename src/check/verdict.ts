@@ -3,9 +3,11 @@
  */
 import { pathArgument } from '../bytes/text/shell.ts';
 import { type Finding, findingOf, ToolError } from '../errors.ts';
+import type { ByteLine } from '../input/byte-line.ts';
+import type { InputKind } from '../member/paths.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
-import { fileAdvice } from './file-advice.ts';
-import { type ByteLine, Findings, type InputKind, type VerifyReport } from './report.ts';
+import { restoreCommand } from './advice.ts';
+import { Findings, type VerifyReport } from './report.ts';
 
 /** Number of attempts to read an input that keeps changing. */
 export const TRIES = 3;
@@ -112,4 +114,22 @@ export function stepAfter({ code, hint }: ToolError): string {
   if (code === 'io.not-found') return 'the path does not exist: check it';
   if (code === 'bundle.command') return 'nothing was checked: see the output of the command';
   return 'use another backup or another member';
+}
+
+/** Returns the next step for the operator. A command is suggested only if it would accept the file. */
+export function fileAdvice(path: string, kind: 'backup' | 'database', findings: Findings): string {
+  const file = pathArgument(path);
+  const restore = `${restoreCommand(path)}${kind === 'database' ? ' --skip-hash-check' : ''}`;
+  if (findings.damageCount === 0)
+    return `${kind === 'database' ? 'has no SHA-256, but ' : ''}can be restored: ${restore}`;
+  const isFullyChecked = findings
+    .layers()
+    .every(({ layer, status }) => layer === 'log' || status === 'checked');
+  const otherCount = findings.damageCount - findings.freelistDamageCount;
+  if (isFullyChecked && otherCount === 0)
+    return `only the freelist is damaged and no key is affected; repair it: etcdkit defrag ${file} -o NEW`;
+  const sizeCount = findings.kept.filter(({ code }) => code === 'backup.size').length;
+  if (isFullyChecked && kind === 'database' && otherCount === sizeCount)
+    return `every key is present, but no SHA-256 confirms the values; fetch the file again, or run: ${restore}`;
+  return 'use another backup if you have one';
 }

@@ -8,6 +8,8 @@ import { type Finding, findingOf, ToolError } from '../errors.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
+import type { ByteLine } from '../input/byte-line.ts';
+import type { LevelCheck } from '../input/level.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
@@ -24,7 +26,7 @@ import {
   splitByLayer,
   walkDatabase,
 } from './database.ts';
-import { type ByteLine, Findings, type Layer, LAYERS, type LevelCheck, type VerifyReport } from './report.ts';
+import { Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';

@@ -3,8 +3,7 @@
  * and database belong together.
  */
 import { join } from 'node:path';
-import { listNames } from '../bytes/disk/directory.ts';
-import { entrySize, pathExists } from '../bytes/disk/files.ts';
+import { entrySize, listNames, pathExists } from '../bytes/disk/directory.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import {
@@ -21,6 +20,7 @@ import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { decodeV2Store, type DecodedV2Store } from '../format/snap/v2store.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
+import type { ByteLine } from '../input/byte-line.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf } from '../member/paths.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
@@ -29,7 +29,7 @@ import { VERSIONS } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { checkPosition } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
-import type { ByteLine, StartReport, VerifyReport } from './report.ts';
+import type { StartReport, VerifyReport } from './report.ts';
 import { judgeStart } from './start.ts';
 
 export interface WalCheckOptions {

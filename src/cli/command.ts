@@ -1,9 +1,20 @@
 /** The definition of a command, and the arguments that it runs with. */
-import type { Context } from '../ops/context.ts';
+import type { Readable } from 'node:stream';
+import type { Context } from '../input/context.ts';
 import type { ExitStatus } from './exit.ts';
 import type { Flags, FlagValues } from './flags.ts';
 import type { GLOBAL_FLAGS } from './shared-flags.ts';
 import type { Style } from './style.ts';
+
+export interface Invocation {
+  /** Arguments after the program's name. */
+  argv: readonly string[];
+  /** Path the program was started by. */
+  programPath: string;
+  environment: Readonly<Record<string, string | undefined>>;
+  /** Input of `ctl`. Defaults to the standard input of the process. */
+  stdin?: Readable | undefined;
+}
 
 /** Arguments of one run of a command that defines the flags `F`. */
 export interface CommandCall<F extends Flags = typeof GLOBAL_FLAGS> {

@@ -5,7 +5,7 @@
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import { escapeControls } from '../bytes/text/go-text.ts';
-import { type Context, type Log, plainContext } from '../ops/context.ts';
+import { type Context, type Log, plainContext } from '../input/context.ts';
 import type { CommandCall } from './command.ts';
 import { endNow, EXIT_CODES } from './exit.ts';
 import { onBeforeText, writeData, writeError, writeProgress } from './output.ts';

@@ -1,24 +1,13 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
-import type { Readable } from 'node:stream';
 import { ToolError, UsageError } from '../errors.ts';
 import { type CommandLine, hasDebugFlag, readCommandLine, readCompletionRequest } from './argv.ts';
-import type { CommandCall, Command } from './command.ts';
+import type { Command, CommandCall, Invocation } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
 import { flagText, flagValues } from './flags.ts';
 import type { NamedOutput } from './output-names.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
 import { chooseStyle, COMPAT_VARIABLE, type Style, styleOf } from './style.ts';
-
-export interface Invocation {
-  /** Arguments after the program's name. */
-  argv: readonly string[];
-  /** Path the program was started by. */
-  programPath: string;
-  environment: Readonly<Record<string, string | undefined>>;
-  /** Input of `ctl`. Defaults to the standard input of the process. */
-  stdin?: Readable | undefined;
-}
 
 /** Runs the command and returns its exit code. Never throws. */
 export async function run(invocation: Invocation): Promise<number> {

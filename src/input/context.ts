@@ -1,5 +1,5 @@
 /** The environment of an operation: logger, disk, cancellation and progress. All other inputs are passed as options. */
-import type { Disk } from '../bytes/disk/disk.ts';
+import { type Disk, realDisk } from '../bytes/disk/disk.ts';
 import type { ProgressSink } from '../bytes/work/pacer.ts';
 
 /** The subset of pino's logger interface that operations use. */
@@ -20,4 +20,11 @@ export interface Context {
   notice?: (line: string) => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
+}
+
+const silent = (): void => {};
+
+/** Returns a context that uses the real disk and has no logging or progress reporting. */
+export function plainContext(over: Partial<Context> = {}): Context {
+  return { log: { debug: silent, info: silent, warn: silent }, disk: realDisk(), ...over };
 }

@@ -8,15 +8,14 @@
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
-import type { InputKind, LevelCheck } from '../check/report.ts';
 import { type Finding, RefusedError } from '../errors.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
-import { type InputPaths, type WalPaths, recognise, recogniseWal } from '../member/paths.ts';
-import type { Base, BaseOptions } from '../state/base.ts';
+import { type InputKind, type InputPaths, recognise, recogniseWal, type WalPaths } from '../member/paths.ts';
 import { archiveOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
+import type { LevelCheck } from './level.ts';
 import type { Scratch } from './scratch.ts';
 
 export interface InputOptions {
@@ -104,12 +103,6 @@ export class OpenedInput implements Disposable {
   /** Returns a string that changes with every write to the WAL or the raft snapshots. */
   fingerprint(): string {
     return fingerprintOf(this.files);
-  }
-
-  /** Opens the base and the WAL of a member; the caller closes them. The code is loaded on demand. */
-  async openBase(options: BaseOptions): Promise<Base> {
-    const { openBase } = await import('../state/base.ts');
-    return openBase(this.files, options);
   }
 
   /** Throws `CorruptError` if the archive or the LevelDB is damaged. */

@@ -6,13 +6,21 @@ import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { listNames, entryAt } from '../bytes/disk/directory.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import type { LevelCheck } from '../check/report.ts';
 import type { Finding, FindingSink } from '../errors.ts';
 import { LevelView } from '../store/backend/level-files.ts';
 import { levelSource } from '../store/level-copy.ts';
 import { boltOutput, rewrite } from '../store/rewrite.ts';
+import type { ByteLine } from './byte-line.ts';
 import type { Context } from './context.ts';
 import { assertFreeSpace } from './free-space.ts';
+
+/** Check of the original files of a LevelDB that is read through a bbolt copy. */
+export interface LevelCheck {
+  /** Total size of the files. */
+  sizeBytes: number;
+  /** Reads all files and returns an account of their bytes. */
+  run: (sink: FindingSink, pacer: Pacer) => Promise<ByteLine[]>;
+}
 
 const FILE_MODE = 0o600;
 /** Maximum number of findings kept. `verify` reports all of them. */

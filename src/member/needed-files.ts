@@ -6,8 +6,17 @@ import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding } from '../errors.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { WalReader, type Segment } from '../format/wal/reader.ts';
-import type { WalRange } from '../ops/bundle/manifest.ts';
 import type { SnapPoint } from './start.ts';
+
+/** The range of WAL entries, excluding overwritten ones. */
+export interface WalRange {
+  firstIndex: number;
+  firstTerm: number;
+  lastIndex: number;
+  lastTerm: number;
+  /** Highest index known to be committed. */
+  commit: number;
+}
 
 /** Summary of a WAL. */
 export interface LogFacts {

@@ -3,11 +3,13 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
-import type { InputKind } from '../check/report.ts';
 import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { mistakenDirectory } from './locate.ts';
+
+/** A `log directory` holds only WAL segments. */
+export type InputKind = 'backup' | 'database' | 'data directory' | 'member directory' | 'log directory';
 
 export interface InputPaths {
   kind: InputKind;
@@ -99,4 +101,13 @@ export function recognise(path: string, options: RecogniseOptions = {}): InputPa
       },
     )
   );
+}
+
+/** Paths of a member's files. */
+export interface MemberPaths {
+  dataDir: string;
+  memberDir: string;
+  snapDir: string;
+  walDir: string;
+  database: string;
 }

@@ -1,5 +1,6 @@
 /** Reads the state that decides whether a server starts from a member: small buckets, .snap files and the WAL. */
 import { join } from 'node:path';
+import type { WarningLog } from '../bytes/disk/staging.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
@@ -7,7 +8,6 @@ import { type Member } from '../format/proto/member-json.ts';
 import type { HardState } from '../format/proto/raftpb.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, type WalEnd, WalReader, type Segment } from '../format/wal/reader.ts';
-import { type Log, plainContext } from '../ops/context.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
 import type { Database } from '../store/database.ts';
 import { readSmallRows } from '../store/schema/rows.ts';
@@ -108,7 +108,7 @@ function unreadable(error: CorruptError): CorruptError {
 /** Reads the database, .snap files and WAL of a member. */
 export async function readMember(
   paths: MigrationPaths,
-  log: Log,
+  log: WarningLog,
   pacer: Pacer,
 ): Promise<{ state: MemberState; log: MemberWal }> {
   return readBeside(readDatabaseSchema(paths.database), paths, log, pacer);
@@ -118,7 +118,7 @@ export async function readMember(
 export async function readBeside(
   schema: SchemaState,
   { walDir, snapDir }: Omit<MigrationPaths, 'database'>,
-  log: Log,
+  log: WarningLog,
   pacer: Pacer,
 ): Promise<{ state: MemberState; log: MemberWal }> {
   const wal = await readWal(walDir, schema.consistentIndex, pacer);
@@ -143,7 +143,7 @@ export async function readFinalMembers(
   if (memberDir === undefined || walDir === undefined) return undefined;
   try {
     const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
-    const { state } = await readBeside(schema, paths, plainContext().log, pacer);
+    const { state } = await readBeside(schema, paths, { warn() {} }, pacer);
     const tail = { after: schema.consistentIndex ?? 0, upTo: state.lastIndex };
     // The learner limit has been a flag since etcd 3.6.
     const limit = schema.storageVersion === undefined ? {} : { learnersMax: Infinity };

@@ -11,12 +11,19 @@ import { CorruptError, RefusedError } from '../errors.ts';
 import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { chooseSegments } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
-import type { Cut } from '../server/start/log-repair.ts';
-import type { MemberPaths } from '../server/start/member-options.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
 import { EffectiveWal } from './effective-wal.ts';
+import type { MemberPaths } from './paths.ts';
 import { receivedName } from './start.ts';
+
+/** Position at which to truncate a segment. */
+export interface Cut {
+  path: string;
+  offset: number;
+  /** Description of the damage. */
+  reason: string;
+}
 
 /** A readable raft snapshot. */
 export interface FoundSnap {

@@ -9,7 +9,7 @@ import { extentChunks } from '../bytes/disk/chunks.ts';
 import { FileSource } from '../bytes/disk/source.ts';
 import { type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { UsageError } from '../errors.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../input/context.ts';
 import { assertOutputName, formOf } from './output-name.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 

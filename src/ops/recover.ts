@@ -8,6 +8,7 @@ import { startSha256 } from '../bytes/hash/sha256.ts';
 import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { RefusedError, UsageError } from '../errors.ts';
+import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
@@ -15,7 +16,6 @@ import type { AffectedKey, Uncertainty, Loss } from '../recovery/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { outputTo, whileSyncing, writeTrailer } from '../store/new-file.ts';
 import { BOLT_DRY_RUN, boltOutput, rewrite, viewSource } from '../store/rewrite.ts';
-import type { Context } from './context.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { assertBackupUndamaged } from './verify-staged.ts';
 

@@ -3,8 +3,8 @@ import { withFinalNames } from '../bytes/disk/temporary-name.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { verify } from '../check/verify.ts';
 import { CorruptError } from '../errors.ts';
+import type { Context } from '../input/context.ts';
 import { assertSameRows, type CopiedRows, RowHash } from '../store/rewrite.ts';
-import type { Context } from './context.ts';
 
 /**
  * Verifies the backup and throws the first damage as a `CorruptError`. Notes are ignored. If `written` is given, the

@@ -25,7 +25,6 @@ import { MergedWal } from './inputs/merged-wal.ts';
 import { type LossReport, accountFor, mayBeNewer } from './loss-report.ts';
 import type { Loss } from './losses.ts';
 import { byRecency } from './pages/tree.ts';
-import { hasRejectedTxns } from './rejected-txns.ts';
 import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
 import { salvage, type Salvaged } from './salvage/salvage.ts';
 
@@ -269,4 +268,20 @@ function compactedAway({ revision, index }: Goal): ToolError {
   return new ToolError('mvcc.compacted', `${point} was compacted in every input`, {
     hint: 'add a backup from before that point to the inputs; the WAL then fills the rest',
   });
+}
+
+/** Returns whether the replay applied such transactions, although the revision of a later database excludes them. */
+export async function hasRejectedTxns(
+  { base, replay }: Replayed,
+  job: ReadableInputs & Omit<ReplayJob, 'goal'>,
+): Promise<boolean> {
+  const [first] = replay?.ambiguous ?? [];
+  if (!first || base.kind === 'salvaged records') return false;
+  const witness = job.databases.find(
+    ({ live }) => live && !live.isOpenEnded && (live.index ?? 0) >= first.index,
+  )?.live;
+  if (!witness) return false;
+  const goal = { revision: Infinity, index: witness.index! };
+  const strict = await replayTo(base, { ...job, goal, keepsTxnReads: true });
+  return strict?.isAtGoal === true && strict.revision === witness.revision;
 }

@@ -13,9 +13,9 @@ import { CorruptError, type Finding, type FindingSink, findingOf, ToolError } fr
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
+import type { Context } from '../input/context.ts';
 import { openInput, type OpenedInput } from '../input/input.ts';
 import { type InputPaths, recognise } from '../member/paths.ts';
-import type { Context } from '../ops/context.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { assertUnchanged, type Database, openDatabase, startDigest } from '../store/database.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
@@ -24,7 +24,7 @@ import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
-import { type Base, isDataError } from './base.ts';
+import { type Base, isDataError, openBase } from './base.ts';
 import { LenientView } from './lenient-view.ts';
 import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
 import type { Until } from './until.ts';
@@ -180,7 +180,7 @@ export async function readOpenedState<T>(
  */
 async function tryBase(input: OpenedInput, damage: Damage): Promise<Base | undefined> {
   try {
-    return await input.openBase({ pacer: new Pacer({ signal: input.context.signal }) });
+    return await openBase(input.files, { pacer: new Pacer({ signal: input.context.signal }) });
   } catch (error) {
     if (!isDataError(error) || !isThere(input.files.database)) throw error;
     const message = `the database is shown without its WAL: ${error.message}`;

@@ -10,8 +10,8 @@ import { Applier } from '../../src/store/apply/applier.ts';
 import { answerRange } from '../../src/store/apply/range.ts';
 import type { Backend, Pair } from '../../src/store/backend/backend.ts';
 import { encodeKeyValue } from '../../src/store/mvcc/key-value.ts';
-import { MvccStore, rangeOf } from '../../src/store/mvcc/store.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
+import { MvccStore, rangeOf } from '../../src/store/mvcc/store.ts';
 
 const VALUE_SIZE = 1500;
 const REVISIONS = 600_000;

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { consoleLog, jsonLog, makeContext } from '../../src/cli/context.ts';
-import type { Log } from '../../src/ops/context.ts';
+import type { Log } from '../../src/input/context.ts';
 
 function logged(make: typeof consoleLog, level: string, use: (log: Log) => void): string {
   let text = '';

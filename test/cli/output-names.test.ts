@@ -8,7 +8,7 @@ import { gunzipSync } from 'node:zlib';
 import { argument } from '../../src/bytes/text/shell.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { CONNECTION_FLAGS } from '../../src/cli/shared-flags.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { openChannel } from '../support/channel.ts';
 import { fixture } from '../support/fixtures.ts';

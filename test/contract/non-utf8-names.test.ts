@@ -5,7 +5,7 @@ import { decodeString, encodeString } from '../../src/bytes/text/go-text.ts';
 import { verify } from '../../src/check/verify.ts';
 import { stringifyJson } from '../../src/format/proto/json-ids.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';

@@ -2,8 +2,8 @@
 import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
+import type { Context } from '../../src/input/context.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
-import type { Context } from '../../src/ops/context.ts';
 import { mapPages } from '../../src/ops/inspect/db/map.ts';
 import { extractObjects } from '../../src/ops/inspect/k8s/extract.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';

@@ -8,7 +8,7 @@ import type { Disk } from '../../src/bytes/disk/disk.ts';
 import { isLockedByOther, lockExclusive } from '../../src/bytes/disk/lock.ts';
 import { ToolError } from '../../src/errors.ts';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { scratch } from '../support/scratch.ts';
 import { isFull } from '../support/tier.ts';

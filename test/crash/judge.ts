@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } fro
 import { basename, join, relative } from 'node:path';
 import type { Disk } from '../../src/bytes/disk/disk.ts';
 import { RefusedError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import type { Case } from './case.ts';

@@ -10,7 +10,7 @@ import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { newestRevision } from '../../src/ops/snapshot/restore/source.ts';

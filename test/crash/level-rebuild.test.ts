@@ -7,7 +7,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import type { Disk } from '../../src/bytes/disk/disk.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { migrate } from '../../src/ops/maintenance/migrate.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { type DiskCall, recordingDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';

@@ -8,7 +8,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { after, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { rememberingLog } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';

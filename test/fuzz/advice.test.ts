@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CODES } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { randomFor } from '../support/mutate.ts';
 import { ProgramRuns } from '../support/program-runs.ts';

@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { verify } from '../../src/check/verify.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { LenientView } from '../../src/state/lenient-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';

@@ -16,7 +16,7 @@ import type { Verdict } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import type { ErrorCode } from '../../src/errors.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';

@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { diffStates } from '../../src/ops/inspect/diff/diff.ts';
 import { readHistory } from '../../src/ops/inspect/kv/history.ts';
 import { damage, describeEdit, randomFor } from '../support/mutate.ts';

@@ -13,7 +13,7 @@ import { logText } from '../../src/cli/commands/wal/ls-printer.ts';
 import { encodeJson } from '../../src/cli/print/json.ts';
 import { writeJsonRecord, writeRawRecord } from '../../src/cli/print/wal-records.ts';
 import type { Finding } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { dumpEntries, dumpRecords } from '../../src/ops/inspect/wal/dump.ts';
 import { contentOf } from '../../src/ops/inspect/wal/entry.ts';
 import { explainOffset } from '../../src/ops/inspect/wal/explain.ts';

@@ -21,7 +21,7 @@ import { verify } from '../../src/check/verify.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pageEntry, pageText } from '../../src/cli/print/page-text.ts';
 import { type FindingSink, ToolError } from '../../src/errors.ts';
-import { type Context, plainContext } from '../../src/ops/context.ts';
+import { type Context, plainContext } from '../../src/input/context.ts';
 import { listBuckets } from '../../src/ops/inspect/db/buckets.ts';
 import { checkPages } from '../../src/ops/inspect/db/check.ts';
 import { dumpPages } from '../../src/ops/inspect/db/dump.ts';

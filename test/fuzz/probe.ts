@@ -7,7 +7,7 @@ import { readFileSync, rmSync, statSync } from 'node:fs';
 import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';

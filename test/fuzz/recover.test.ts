@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { latin1 } from '../../src/bytes/memory/order.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { recover, type RecoverReport } from '../../src/ops/recover.ts';
 import { filesIn } from '../check/directories.ts';
 import { put } from '../store/apply/state-machine.ts';

@@ -1,9 +1,11 @@
-/** Checks that seeded damage brings no value into a report, and no key with `hidesKeys`. `ETCDKIT_SEED` repeats a run. */
+/**
+ * Checks that seeded damage brings no value into a report, and no key with `hidesKeys`. `ETCDKIT_SEED` repeats a run.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { writeHtmlReport } from '../../src/ops/report/report.ts';
 import { buildDatabase, put } from '../store/database-builder.ts';
 import { damage, describeEdit, flipBit, randomFor } from '../support/mutate.ts';

@@ -6,8 +6,8 @@ import { after, afterEach, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { type Finding, ToolError } from '../../src/errors.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { assertPlain, openInput } from '../../src/input/input.ts';
-import { plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
@@ -176,7 +176,7 @@ test('removes unpacked files when the process exits abruptly', () => {
   const module = (name: string): string => JSON.stringify(new URL(`../../src/${name}`, import.meta.url));
   const script = `
     import { readdirSync } from 'node:fs';
-    import { plainContext } from ${module('ops/context.js')};
+    import { plainContext } from ${module('input/context.js')};
     import { openInput } from ${module('input/input.js')};
     await openInput(${JSON.stringify(path)}, {}, plainContext());
     process.exit(readdirSync(process.env.TMPDIR).length);`;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { drill, DRILL_CLUSTER, type DrillStep } from '../../src/ops/drill.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';

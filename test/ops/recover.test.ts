@@ -17,9 +17,10 @@ import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { latin1 } from '../../src/bytes/memory/order.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { openInput } from '../../src/input/input.ts';
-import { plainContext } from '../../src/ops/context.ts';
 import { recover, type RecoverReport } from '../../src/ops/recover.ts';
+import { openBase } from '../../src/state/base.ts';
 import { filesIn, unchangedTree } from '../check/directories.ts';
 import { commit } from '../check/writer.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
@@ -129,7 +130,7 @@ test('does not use the older meta page if the last commit contradicts a record t
   const dataDir = await member.directory({ database, firstIndex: 150 });
   assert.equal((await plan(dataDir)).isComplete, false);
   using input = await openInput(dataDir, {}, plainContext());
-  await assert.rejects(input.openBase({ pacer: new Pacer() }), { code: 'mvcc.tombstone' });
+  await assert.rejects(openBase(input.files, { pacer: new Pacer() }), { code: 'mvcc.tombstone' });
 });
 
 test('names the keys of the entries behind a gap', async (t) => {

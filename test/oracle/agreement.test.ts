@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { verify } from '../../src/check/verify.ts';
 import { CorruptError } from '../../src/errors.ts';
 import { ALARM_ACTION, ALARM_TYPE, alarmRequest } from '../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';

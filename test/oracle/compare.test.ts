@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { openFile } from '../../src/bytes/disk/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { compareMembers, type CompareReport } from '../../src/ops/inspect/compare.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { latin1 } from '../support/bolt-spec.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { scratch } from '../support/scratch.ts';
 import { fullOnly } from '../support/tier.ts';

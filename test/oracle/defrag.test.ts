@@ -10,7 +10,7 @@ import { lockExclusive } from '../../src/bytes/disk/lock.ts';
 import { identityOf, writersOf } from '../../src/bytes/disk/open-file-holders.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment, type DefragOptions } from '../../src/ops/maintenance/defrag.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';

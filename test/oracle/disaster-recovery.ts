@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs, { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { recover, type RecoverReport } from '../../src/ops/recover.ts';
 import { runProgram } from '../cli/program.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { measureSpace, type SpaceReport } from '../../src/ops/inspect/du.ts';
 import { scratch } from '../support/scratch.ts';
 import {

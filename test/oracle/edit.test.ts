@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { compareMembers } from '../../src/ops/inspect/compare.ts';
 import { editDatabase, type EditReport } from '../../src/ops/maintenance/edit.ts';
 import type { EditChanges } from '../../src/ops/maintenance/edit/changes.ts';

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV, type HashKVReport } from '../../src/ops/inspect/hashkv.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';

@@ -10,12 +10,12 @@ import { after, before, describe, test, type TestContext } from 'node:test';
 import { prefixEnd } from '../../src/bytes/memory/order.ts';
 import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
+import { plainContext } from '../../src/input/context.ts';
 import {
   restoreKeys,
   type RestoreKeysOptions,
   type RestoreKeysReport,
 } from '../../src/ops/cluster/restore-keys.ts';
-import { plainContext } from '../../src/ops/context.ts';
 import { BIN, runProgram } from '../cli/program.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';

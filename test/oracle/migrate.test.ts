@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
 import { unpacked } from '../support/fixtures.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { defragment, type DefragTarget } from '../../src/ops/maintenance/defrag.ts';
 import type { MigrateOptions } from '../../src/ops/maintenance/migrate.ts';
 import { editRows, treeOf } from '../support/member-copy.ts';

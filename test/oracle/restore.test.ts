@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { type RestoreOptions, type RestoreReport, restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { scratch } from '../support/scratch.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { saveSnapshot, type SaveReport } from '../../src/ops/snapshot/save.ts';
 import { type DatabaseRows, differingRows, readDatabaseRows } from '../support/database-rows.ts';

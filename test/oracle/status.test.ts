@@ -5,7 +5,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';

@@ -11,7 +11,7 @@ import { verify } from '../../src/check/verify.ts';
 import { ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { requestOf } from '../../src/format/proto/request.ts';
 import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { readDatabaseRows } from '../support/database-rows.ts';
 import { openAt, putKeys, takeSnapshot } from '../support/opened-member.ts';

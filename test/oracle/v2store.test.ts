@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
 import { checkV2Store, type V2StoreReport } from '../../src/ops/maintenance/v2store.ts';

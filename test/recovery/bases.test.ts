@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { recover, type RecoverOptions, type RecoverReport } from '../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { put } from '../store/apply/state-machine.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { recover, type RecoverReport } from '../../src/ops/recover.ts';
 import { filesIn } from '../check/directories.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';

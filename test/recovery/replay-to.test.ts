@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { readState } from '../../src/state/state.ts';

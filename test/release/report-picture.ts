@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { writeHtmlReport } from '../../src/ops/report/report.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { projectRoot } from '../support/project.ts';

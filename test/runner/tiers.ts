@@ -20,7 +20,7 @@ export const GATE = [
   'bytes/hash/sha256',
   'check/agreement',
   'state/base',
-  'check/file-advice',
+  'check/verdict',
   'check/file-cause',
   'check/wal',
   'check/verify-wal',

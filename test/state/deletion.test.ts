@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { findDeletion, type Deletion } from '../../src/state/deletion.ts';
 import { readState } from '../../src/state/state.ts';
 import { readFixture } from '../support/fixtures.ts';

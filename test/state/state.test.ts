@@ -7,7 +7,7 @@ import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { CorruptError, type Finding } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { readState, type State, type StateOptions } from '../../src/state/state.ts';
 import { KeyDirectory } from '../../src/store/mvcc/key-directory.ts';
 import { fixture, memberDir, readFixture, unpacked, VERSIONS } from '../support/fixtures.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 import type { Compaction } from '../../src/store/mvcc/compaction.ts';
-import { MvccStore } from '../../src/store/mvcc/store.ts';
 import { decodeMark } from '../../src/store/mvcc/marks.ts';
+import { MvccStore } from '../../src/store/mvcc/store.ts';
 import { text } from './database-builder.ts';
 import { NaiveStore } from './naive-store.ts';
 

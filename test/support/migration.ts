@@ -1,10 +1,10 @@
 /** Runs `migrate` on a data directory and inspects the result. */
 import { join } from 'node:path';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { type Log, plainContext } from '../../src/input/context.ts';
 import type { MemberState } from '../../src/member/member-state.ts';
 import { type MemberWal, type MigrationPaths, readMember } from '../../src/member/reader.ts';
 import { obstaclesTo } from '../../src/member/upgrade.ts';
-import { type Log, plainContext } from '../../src/ops/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';

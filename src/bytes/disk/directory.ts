@@ -1,5 +1,5 @@
 /** Helpers to list directories and test paths. */
-import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { ioError } from './io-error.ts';
 
@@ -46,4 +46,20 @@ export function isFile(path: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** Returns the size of an entry without following links, or 0 for a directory or a missing entry. */
+export function entrySize(path: string): number {
+  const stat = lstatSync(path, { throwIfNoEntry: false });
+  return !stat || stat.isDirectory() ? 0 : stat.size;
+}
+
+/** Returns whether `path` is a directory and not a link to one. */
+export function isRealDirectory(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+}
+
+/** Returns whether `path` exists, following links. */
+export function pathExists(path: string): boolean {
+  return existsSync(path);
 }

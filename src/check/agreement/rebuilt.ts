@@ -11,7 +11,8 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
-import { MvccStore, type Stored } from '../../store/mvcc/store.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
+import type { Stored } from '../../store/mvcc/stored-cache.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 

@@ -1,6 +1,6 @@
 /** The `edit` command. */
 import { UsageError } from '../../errors.ts';
-import { plainContext } from '../../ops/context.ts';
+import { plainContext } from '../../input/context.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
 import type { EditChanges } from '../../ops/maintenance/edit/changes.ts';
 import { type CommandCall, defineCommand } from '../command.ts';

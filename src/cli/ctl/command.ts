@@ -1,14 +1,23 @@
 /** A row of the table of `ctl` commands, and the arguments that it runs with. */
 import type { RequestOptions } from '../../client/attempts.ts';
 import type { Client } from '../../client/client.ts';
-import type { Context } from '../../ops/context.ts';
+import type { Context } from '../../input/context.ts';
 import type { RequestOf, ResponseOf, UnaryMethod } from '../../rpc/api.ts';
 import type { Command } from '../command.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags, FlagValues } from '../flags.ts';
 import type { Display } from './display.ts';
 import type { CTL_FLAGS } from './global-flags.ts';
-import type { CtlArguments } from './line.ts';
 import type { CtlInput } from './stdin.ts';
+
+/** Flags and operands of one command. */
+export interface CtlArguments<F extends Flags> {
+  operands: readonly string[];
+  /** Number of operands before `--`, if the line has it. */
+  dashAt: number | undefined;
+  flags: FlagValues<F>;
+  /** Unparsed values of the flags that were set, by name. The last value of a repeated flag wins. */
+  given: ReadonlyMap<string, string>;
+}
 
 /** Arguments of one run of a command that defines the flags `F`. `given` includes the flags that variables set. */
 export interface CtlCall<F extends Flags = typeof CTL_FLAGS> extends CtlArguments<F & typeof CTL_FLAGS> {

@@ -14,9 +14,8 @@ import {
 import { type Flags, flagText } from '../flags.ts';
 import { writeError } from '../output.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
-import type { CtlOperands } from './command.ts';
+import type { CtlArguments, CtlOperands } from './command.ts';
 import { CtlError } from './exit.ts';
-import type { CtlArguments } from './line.ts';
 import type { CtlInput } from './stdin.ts';
 import { parseGoInt } from './words.ts';
 

@@ -1,9 +1,9 @@
 /** Reads a command line of `ctl`, or a line of its input, as cobra does. */
 import type { UsageError } from '../../errors.ts';
 import { splitArguments, unknownCommand, unknownFlag } from '../argv.ts';
-import { type Flags, type FlagValues, flagValues } from '../flags.ts';
+import { type Flags, flagValues } from '../flags.ts';
 import { similarNames } from '../suggest.ts';
-import type { CtlCommand, CtlOperands } from './command.ts';
+import type { CtlArguments, CtlCommand, CtlOperands } from './command.ts';
 import { CtlError } from './exit.ts';
 import { CTL_FLAGS } from './global-flags.ts';
 
@@ -16,16 +16,6 @@ export interface CtlLine {
   /** Name of the flag at the end of the line, if its value is missing. */
   pendingFlag: string | undefined;
   problem: UsageError | undefined;
-}
-
-/** Flags and operands of one command. */
-export interface CtlArguments<F extends Flags> {
-  operands: readonly string[];
-  /** Number of operands before `--`, if the line has it. */
-  dashAt: number | undefined;
-  flags: FlagValues<F>;
-  /** Unparsed values of the flags that were set, by name. The last value of a repeated flag wins. */
-  given: ReadonlyMap<string, string>;
 }
 
 /** Returns the words that can follow `path`. */

@@ -6,7 +6,7 @@ import { txnResponse } from '../../format/proto/kvpb.ts';
 import { type Compare, COMPARE_RESULT, COMPARE_TARGET, type RequestOp } from '../../format/proto/rpcpb.ts';
 import type { Flags } from '../flags.ts';
 import { writeOut } from '../output.ts';
-import { type CtlOperands, defineCtlCommand } from './command.ts';
+import { type CtlArguments, type CtlOperands, defineCtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 import {
   DEL_SYNTAX,
@@ -17,7 +17,7 @@ import {
   rangeRequestOf,
 } from './kv-requests.ts';
 import { operationViews } from './kv-views.ts';
-import { checkCtlOperands, type CtlArguments, readCtlArguments } from './line.ts';
+import { checkCtlOperands, readCtlArguments } from './line.ts';
 import type { CtlInput } from './stdin.ts';
 import { parseGoInt, QUOTED, splitWords, unquoteGo } from './words.ts';
 

@@ -10,12 +10,12 @@ import { flagText, type Flags } from '../flags.ts';
 import { writeError, writeBuffered } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
-import { type CtlCall, defineCtlCommand } from './command.ts';
+import { type CtlArguments, type CtlCall, defineCtlCommand } from './command.ts';
 import { type Display, NO_HEADER } from './display.ts';
 import { CtlError } from './exit.ts';
 import { goStruct } from './go-json.ts';
 import { selectedRange } from './kv-requests.ts';
-import { type CtlArguments, readCtlArguments } from './line.ts';
+import { readCtlArguments } from './line.ts';
 import { splitWords } from './words.ts';
 
 const FLAGS = {

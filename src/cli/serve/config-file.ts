@@ -6,7 +6,12 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '../../errors.ts';
 import { parseYaml } from '../../format/yaml.ts';
 import { isServeFlag, OWN_FLAGS, SERVE_FLAGS, type ServeFlag } from './flags.ts';
-import type { Setting } from './settings.ts';
+
+/** A value and its origin for messages: `--name`, `ETCD_NAME` or `name in etcd.yml`. */
+export interface Setting {
+  text: string;
+  origin: string;
+}
 
 /** Maps the keys of each nested YAML group to the flags that they set. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, ServeFlag>>>> = {

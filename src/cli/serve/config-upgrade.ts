@@ -4,10 +4,9 @@
  */
 import type { ErrorCode, Finding, Severity } from '../../errors.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
-import { readConfigFile } from './config-file.ts';
+import { readConfigFile, type Setting } from './config-file.ts';
 import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { gatesOf, isKnownTo, settingIn } from './known-flags.ts';
-import type { Setting } from './settings.ts';
 
 export interface ConfigVerdict {
   findings: Finding[];

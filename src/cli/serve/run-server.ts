@@ -6,6 +6,7 @@ import { addressOf } from '../../format/urls.ts';
 import type { RunningServer, ServerConfig, StartServer } from '../../server/config.ts';
 import type { ServerLog } from '../../server/log.ts';
 import { type CommandCall } from '../command.ts';
+import { endNow, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../flags.ts';
 import { VERSION } from '../version.ts';
 import { configOf, logSettings } from './config.ts';
@@ -13,7 +14,6 @@ import { defaultHost } from './default-host.ts';
 import { serverLog } from './log.ts';
 import { type NotifyState, notifySupervisor } from './notify.ts';
 import { collectSettings } from './settings.ts';
-import { type StopSignal, stopSignal } from './stop-signal.ts';
 
 /** Runs a server until a signal stops it. Throws if the server fails to start or fails later. */
 export async function serveWith(start: StartServer, call: CommandCall): Promise<void> {
@@ -124,4 +124,25 @@ async function tellSupervisor(
   } catch (error) {
     log.error({ error, state }, 'failed to notify systemd for readiness');
   }
+}
+
+export interface StopSignal {
+  /** Aborted by the first signal. */
+  signal: AbortSignal;
+  /** Resolves to the name of the first signal. */
+  arrived: Promise<NodeJS.Signals>;
+}
+
+export function stopSignal(): StopSignal {
+  const controller = new AbortController();
+  const arrived = new Promise<NodeJS.Signals>((resolve) => {
+    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+      process.on(name, () => {
+        if (controller.signal.aborted) endNow(EXIT_CODES.interrupted);
+        controller.abort();
+        resolve(name);
+      });
+    }
+  });
+  return { signal: controller.signal, arrived };
 }

@@ -5,7 +5,7 @@
  */
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { flagText, flagValues } from '../flags.ts';
-import { readConfigFile } from './config-file.ts';
+import { readConfigFile, type Setting } from './config-file.ts';
 import { deprecationOf } from './deprecations.ts';
 import {
   isServeFlag,
@@ -15,12 +15,6 @@ import {
   type ServeFlag,
   variableOf,
 } from './flags.ts';
-
-/** A value and its origin for messages: `--name`, `ETCD_NAME` or `name in etcd.yml`. */
-export interface Setting {
-  text: string;
-  origin: string;
-}
 
 /** A message to log once the logger exists. */
 export interface SettingNote {

@@ -8,9 +8,9 @@ import type { Disk } from '../../bytes/disk/disk.ts';
 import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
 import { fileNumber } from './layout.ts';
-import { encodeLevelManifest, type NewTable } from './manifest-writer.ts';
+import { encodeLevelManifest } from './manifest-writer.ts';
 import type { LevelRow } from './rows.ts';
-import { TableWriter } from './table-writer.ts';
+import { type NewTable, TableWriter } from './table-writer.ts';
 
 const FILE_MODE = 0o600;
 /** Smallest level number used for the sorted rows. Level 1 is reserved for the rows from `addApart`. */

@@ -2,15 +2,7 @@
 import { Writer } from '../../bytes/memory/writer.ts';
 import { LOG_BLOCK_SIZE, RECORD_HEAD_SIZE, FRAGMENT_TYPE, storedCrc } from './layout.ts';
 import { COMPARATOR, TAG } from './manifest.ts';
-import { BULK_SEQUENCE } from './table-writer.ts';
-
-export interface NewTable {
-  number: number;
-  sizeBytes: number;
-  /** Smallest and largest key as stored, including sequence number and type. */
-  smallest: Uint8Array;
-  largest: Uint8Array;
-}
+import { BULK_SEQUENCE, type NewTable } from './table-writer.ts';
 
 interface NewVersion {
   tables: ReadonlyArray<NewTable & { level: number }>;

@@ -3,7 +3,14 @@ import { Writer } from '../../bytes/memory/writer.ts';
 import { BlockBuilder } from './block-builder.ts';
 import { compress, compressedSizeMax } from './compress.ts';
 import { COMPRESSION, FOOTER_MAGIC_AT, ROW_TYPE, storedCrc, TABLE_MAGIC, TAG_SIZE } from './layout.ts';
-import type { NewTable } from './manifest-writer.ts';
+
+export interface NewTable {
+  number: number;
+  sizeBytes: number;
+  /** Smallest and largest key as stored, including sequence number and type. */
+  smallest: Uint8Array;
+  largest: Uint8Array;
+}
 
 /** Sequence number of all rows in a new directory. One number is enough because keys are unique. */
 export const BULK_SEQUENCE = 1;

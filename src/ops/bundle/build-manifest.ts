@@ -12,12 +12,12 @@ import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
+import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { type InputPaths, recognise } from '../../member/paths.ts';
 import { readSmallState } from '../../member/schema-reader.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
-import type { Context } from '../context.ts';
 import { hashKV } from '../inspect/hashkv.ts';
 import { type GivenNames, withGivenNames } from './given-names.ts';
 import {

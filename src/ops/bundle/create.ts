@@ -20,11 +20,11 @@ import {
   type Write,
   writeArchive,
 } from '../../format/archive/writer.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import { levelDatabaseOf, levelLockOf } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
-import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import {
   type BundleContents,

@@ -4,7 +4,7 @@ import { stageFile } from '../../bytes/disk/staging.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { CorruptError } from '../../errors.ts';
 import type { Write } from '../../format/archive/writer.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../input/context.ts';
 import { CommandInput } from './command.ts';
 
 const BUNDLE_MODE = 0o600;

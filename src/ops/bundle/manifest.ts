@@ -7,6 +7,7 @@ import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { type JsonObject, type JsonValue, parseJson } from '../../format/proto/json-ids.ts';
 import { isObject } from '../../format/proto/member-json.ts';
+import type { WalRange } from '../../member/needed-files.ts';
 
 export const MANIFEST_NAME = 'manifest.json';
 /** Maximum size of a manifest in bytes. Each part adds about 300 bytes, and a WAL has one part per 64 MB. */
@@ -37,16 +38,6 @@ export interface BundleDamage {
   /** An error code of the etcdkit version that created the bundle. */
   code: string;
   message: string;
-}
-
-/** The range of WAL entries, excluding overwritten ones. */
-export interface WalRange {
-  firstIndex: number;
-  firstTerm: number;
-  lastIndex: number;
-  lastTerm: number;
-  /** Highest index known to be committed. */
-  commit: number;
 }
 
 /** The KV hash that members compare. */

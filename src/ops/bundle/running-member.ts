@@ -13,9 +13,9 @@ import { CorruptError, type ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
 import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
+import type { Context } from '../../input/context.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { readSmallState } from '../../member/schema-reader.ts';
-import type { Context } from '../context.ts';
 import { receiveBackup } from '../snapshot/fetch.ts';
 import type { BundleCut } from './manifest.ts';
 

@@ -9,7 +9,7 @@ import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { digestHint } from '../../check/advice.ts';
-import { type ByteLine, Findings, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
+import { Findings, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
 import { reportOf, stepAfter } from '../../check/verdict.ts';
 import { verify } from '../../check/verify.ts';
 import {
@@ -21,11 +21,12 @@ import {
   UnsupportedError,
 } from '../../errors.ts';
 import { type ArchiveLimits, readParts } from '../../format/archive/reader.ts';
+import type { ByteLine } from '../../input/byte-line.ts';
+import type { Context } from '../../input/context.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { recognise } from '../../member/paths.ts';
 import { type Database, emptyFile, openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
-import type { Context } from '../context.ts';
 import { withRecoverCommand } from '../verdict.ts';
 import { commandOutput } from './command.ts';
 import { findingWithGivenNames, type GivenNames, withGivenNames } from './given-names.ts';

@@ -10,13 +10,13 @@ import type { Client } from '../../client/client.ts';
 import { inParts, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
+import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { readOpenedState, type State } from '../../state/state.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import type { Context } from '../context.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../snapshot/verify.ts';
 
 const SAMPLE_SIZE = 32;

@@ -12,12 +12,12 @@ import { CorruptError, type Finding, ToolError, UsageError } from '../../errors.
 import { formatId } from '../../format/ids.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
+import type { Context } from '../../input/context.ts';
 import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
 import { readState, type StateOptions } from '../../state/state.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
-import type { Context } from '../context.ts';
 import {
   type GuardOptions,
   isAsInSource,

@@ -1,8 +1,8 @@
 /** `compare`: checks the members of a cluster for damage and divergence, and recommends the member to keep. */
 import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
-import type { Context } from '../context.ts';
 import { type Agreement, findAgreement } from './compare/agreement.ts';
 import { type Conflict, findConflicts } from './compare/conflicts.ts';
 import { findDivergence, type Divergence } from './compare/divergence.ts';

@@ -2,12 +2,13 @@
 import { isThere } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openBase } from '../../state/base.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { hashKv, type RevisionHash } from '../../store/mvcc/hash.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import type { Context } from '../context.ts';
 
 export type HashKVReport = RevisionHash;
 
@@ -38,7 +39,7 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   // The replay module is imported here, because it is not needed to hash a single file.
   const { describeReplay, isUpToDate, replayMember } = await import('../../state/member-replay.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
-  const base = await input.openBase({ pacer }).catch((error: unknown) => {
+  const base = await openBase(input.files, { pacer }).catch((error: unknown) => {
     throw advised(error, path);
   });
   try {

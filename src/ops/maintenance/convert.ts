@@ -17,6 +17,7 @@ import {
   SNAP_DIRECTORY,
   WAL_DIRECTORY,
 } from '../../format/datadir.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertStopped } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
@@ -25,7 +26,6 @@ import { changedWhileRead } from '../../store/database.ts';
 import { type Converted } from '../../store/level-copy.ts';
 import { type RevisionHash } from '../../store/mvcc/hash.ts';
 import { rewrite } from '../../store/rewrite.ts';
-import type { Context } from '../context.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import { copyFile } from '../snapshot/restore/database.ts';
 import { assertFree } from '../snapshot/restore/target.ts';

@@ -18,11 +18,12 @@ import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
+import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { readFinalMembers } from '../../member/reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
-import type { Base } from '../../state/base.ts';
+import { type Base, openBase } from '../../state/base.ts';
 import { describeReplay, replayMember } from '../../state/member-replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -37,7 +38,6 @@ import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/r
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
-import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
 import { recoverCommand } from '../recover-summary.ts';
@@ -195,7 +195,7 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
 }
 
 async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
-  const base = await input.openBase({ pacer });
+  const base = await openBase(input.files, { pacer });
   try {
     assertEditable(base, input);
     const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });

@@ -14,6 +14,7 @@ import { checkAgreement, throwDamage } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { listSegments, type Segment } from '../../format/wal/reader.ts';
+import { type Context, plainContext } from '../../input/context.ts';
 import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
 import { EffectiveWal } from '../../member/effective-wal.ts';
 import { type MemberWal, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
@@ -27,7 +28,6 @@ import {
   type MinorVersion,
 } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import { type Context, plainContext } from '../context.ts';
 import { stageSegment, stageSnap } from './migrate/files.ts';
 import { type MigrationPlan, planAll } from './migrate/plan.ts';
 import { engineOf } from './rewrite/engines.ts';

@@ -8,10 +8,10 @@ import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { chooseSegments } from '../../format/wal/name.ts';
 import { listSegments } from '../../format/wal/reader.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { readSegments } from '../../member/reader.ts';
 import { findV2Data } from '../../member/v2-data.ts';
-import type { Context } from '../context.ts';
 
 export interface V2StoreOptions {
   dataDir: string;

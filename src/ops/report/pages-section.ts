@@ -1,8 +1,7 @@
 /** The section of a report with the map of the pages. */
 import { plural, withCommas } from '../../bytes/text/humanize.ts';
-import { ALARMING, gridOf } from '../inspect/db/map-cells.ts';
+import { ALARMING, gridOf, type PageMap } from '../inspect/db/map-cells.ts';
 import { pathsOf } from '../inspect/db/map-drawing.ts';
-import type { PageMap } from '../inspect/db/map.ts';
 import { collapsed, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
 
 const CELLS_MAX = 2048;

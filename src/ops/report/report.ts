@@ -1,6 +1,6 @@
 /** `report`: writes the results of `snapshot verify`, `du`, `db map` and `diff` as one HTML file. */
 import type { VerifyReport } from '../../check/report.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../input/context.ts';
 import { OutputFile } from '../output-file.ts';
 import { type FigureOptions, gatherFigures } from './figures.ts';
 import { renderPage } from './page.ts';

@@ -9,7 +9,7 @@ import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
 import { IncomingBackup } from '../../format/backup/incoming.ts';
 import { formatId } from '../../format/ids.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../input/context.ts';
 import { OutputFile } from '../output-file.ts';
 import { assertBackupUndamaged } from '../verify-staged.ts';
 

@@ -1,7 +1,7 @@
 /** Writes the file that the node exporter's textfile collector reads. */
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { UsageError } from '../../errors.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../input/context.ts';
 import { assertOutside } from '../output-path.ts';
 import { listBackups } from './backup-list.ts';
 

@@ -8,14 +8,14 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
-import { type Base } from '../../state/base.ts';
+import { type Base, openBase } from '../../state/base.ts';
 import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
 import { boltTarget } from '../../store/new-file.ts';
 import { boltSource, type Edits, rewrite } from '../../store/rewrite.ts';
 import type { Version } from '../../store/schema/buckets.ts';
-import type { Context } from '../context.ts';
 import { OutputFile } from '../output-file.ts';
 import { assertBackupUndamaged } from '../verify-staged.ts';
 
@@ -70,7 +70,7 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('saving') });
   let base: Base | undefined;
   try {
-    base = await input.openBase({ isClusterIdIgnored: options.isClusterIdIgnored, pacer });
+    base = await openBase(input.files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer });
     const { rows, replay } = await replayMember(base, { ...options, pacer });
     if (!options.acceptsLoss) assertNoLoss(base, replay, dataDir);
     const job = { base, edits: rows.edits(), pacer };

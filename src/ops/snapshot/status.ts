@@ -12,12 +12,12 @@ import { withFileCause } from '../../check/file-cause.ts';
 import { CorruptError, type Finding } from '../../errors.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
 import type { Page } from '../../format/bolt/page.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { hashLeaf } from '../../store/database-hash.ts';
 import { assertUnchanged, type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
-import type { Context } from '../context.ts';
 
 export interface StatusReport {
   /** CRC-32C over every bucket's name, keys and values. */

@@ -6,8 +6,8 @@ import { worstOutcome } from '../../check/outcome.ts';
 import type { ClusterMatch, Layer, VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
+import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import type { Context } from '../context.ts';
 import {
   type LayerFindingSink,
   reportForEngine,

@@ -15,7 +15,7 @@ import { RefusedError, UsageError } from '../../errors.ts';
 import { checkDigest, readBackup } from '../../format/backup/trailer.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { walOwnerOf } from '../../member/identity.ts';
-import { assertUndamaged, type Base } from '../../state/base.ts';
+import { assertUndamaged, type Base, openBase } from '../../state/base.ts';
 import { describeReplay, replayMember } from '../../state/member-replay.ts';
 import { type ResolvedUntil, resolveInMember, type Until } from '../../state/until.ts';
 import { Applier } from '../../store/apply/applier.ts';
@@ -68,7 +68,9 @@ export async function openMountable(
     assertStopped(input);
     const { isClusterIdIgnored } = config;
     const base =
-      input.files.walDir === undefined ? undefined : await input.openBase({ isClusterIdIgnored, pacer });
+      input.files.walDir === undefined
+        ? undefined
+        : await openBase(input.files, { isClusterIdIgnored, pacer });
     const database = base?.database ?? (await openUndamaged(input.path, pacer));
     const close = (): void => {
       (base ?? database).close();

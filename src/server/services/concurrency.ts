@@ -15,7 +15,8 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { costOf } from '../../store/apply/quota.ts';
-import type { Head, KeyRange, Stored } from '../../store/mvcc/store.ts';
+import type { KeyRange } from '../../store/mvcc/key-change.ts';
+import type { Head, Stored } from '../../store/mvcc/stored-cache.ts';
 import type { Access, Caller } from '../auth/access.ts';
 import type { Applied, Core } from '../core.ts';
 import { rpcErrorOf } from '../rpc-errors.ts';

@@ -1,7 +1,6 @@
 /** Notifies listeners of key changes as they happen. Unlike watches, it has no history and buffers nothing. */
 import { latin1 } from '../../bytes/memory/order.ts';
-import type { Change } from '../../store/mvcc/key-change.ts';
-import type { KeyRange } from '../../store/mvcc/store.ts';
+import type { Change, KeyRange } from '../../store/mvcc/key-change.ts';
 import { etcdError } from '../rpc-errors.ts';
 
 /** Called synchronously while a change is applied. Must not throw. */

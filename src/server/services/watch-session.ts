@@ -21,7 +21,11 @@ import type { Stream } from '../transport/handler-types.ts';
 import type { EventBatch } from '../watch/event-batch.ts';
 import type { Subscriber, Watcher, WatchHub, WatchOptions } from '../watch/watch.ts';
 import type { WatchFrames } from './watch-frames.ts';
-import type { WatchClock } from './watch.ts';
+
+export interface WatchClock {
+  /** Calls `run` once after `ms` and returns a cancel function. */
+  after(ms: number, run: () => void): () => void;
+}
 
 /** State shared by all watch streams. */
 export interface WatchSessionOptions {

@@ -11,7 +11,7 @@ import type { Methods } from '../transport/handler-types.ts';
 import type { WatchedKeys } from '../watch/events.ts';
 import { WatchHub } from '../watch/watch.ts';
 import { WatchFrames } from './watch-frames.ts';
-import { WatchSession } from './watch-session.ts';
+import { type WatchClock, WatchSession } from './watch-session.ts';
 
 /** The part of the core that watches use. */
 export interface WatchCore {
@@ -34,11 +34,6 @@ export interface WatchServiceOptions {
   stats?: WatchStats;
   /** Returns a number from 0 to 1, used as jitter for progress notifications. */
   random?: () => number;
-}
-
-export interface WatchClock {
-  /** Calls `run` once after `ms` and returns a cancel function. */
-  after(ms: number, run: () => void): () => void;
 }
 
 const PROGRESS_NOTIFY_MS = 600_000;

@@ -4,13 +4,14 @@
  * Tested against etcd 3.5 to 3.7.
  */
 import type { Member } from '../../format/proto/member-json.ts';
+import type { MemberPaths } from '../../member/paths.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
-import type { MemberPaths, OpenMemberOptions, StartedMember } from './member-options.ts';
+import type { OpenMemberOptions, StartedMember } from './member-options.ts';
 import { confStateOf } from './membership.ts';
 import { applyOwn, batchOf, NO_OP, OwnEntries } from './own-entries.ts';
 import { RequestIds } from './request-ids.ts';

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Cut } from '../../member/startup-files.ts';
 import type { ServerLog } from '../log.ts';
 
 const SEGMENT_MODE = 0o600;
@@ -15,14 +16,6 @@ interface Tools {
   disk: Disk;
   pacer: Pacer;
   log?: ServerLog | undefined;
-}
-
-/** Position at which to truncate a segment. */
-export interface Cut {
-  path: string;
-  offset: number;
-  /** Description of the damage. */
-  reason: string;
 }
 
 export async function repairLog({ path, offset, reason }: Cut, { disk, pacer, log }: Tools): Promise<void> {

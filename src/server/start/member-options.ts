@@ -2,6 +2,7 @@
 import type { Disk } from '../../bytes/disk/disk.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import type { MemberPaths } from '../../member/paths.ts';
 import type { Applier, ApplierOptions } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
@@ -43,15 +44,6 @@ export interface OpenMemberOptions {
   snapshotsMax?: number | undefined;
   walsMax?: number | undefined;
   stats?: LogStats | undefined;
-}
-
-/** Paths of a member's files. */
-export interface MemberPaths {
-  dataDir: string;
-  memberDir: string;
-  snapDir: string;
-  walDir: string;
-  database: string;
 }
 
 /**

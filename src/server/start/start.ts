@@ -15,6 +15,7 @@ import { verify } from '../../check/verify.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
+import type { MemberPaths } from '../../member/paths.ts';
 import { receivedName } from '../../member/start.ts';
 import { type MemberFiles, readMemberFiles } from '../../member/startup-files.ts';
 import type { BackendView, DurableBackend } from '../../store/backend/backend.ts';
@@ -27,7 +28,7 @@ import type { ServerLog } from '../log.ts';
 import { startNewMember } from './bootstrap.ts';
 import { assertUsable, startExistingMember } from './existing.ts';
 import { assertOneVoter, committedMembers } from './forced.ts';
-import type { MemberPaths, OpenedMember, OpenMemberOptions, StartedMember } from './member-options.ts';
+import type { OpenedMember, OpenMemberOptions, StartedMember } from './member-options.ts';
 
 const DIRECTORY_MODE = 0o700;
 /** Default lock timeout. It is so short that the lock is tried only once. */

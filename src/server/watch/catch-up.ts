@@ -3,10 +3,32 @@
  * amount sent per turn of the event loop is limited, so a round can take several turns.
  */
 import type { BackendView } from '../../store/backend/backend.ts';
-import { EventBatches } from './event-batch.ts';
+import { type EventBatch, EventBatches } from './event-batch.ts';
 import { readEvents, type WatchedKeys, type WatchEvent } from './events.ts';
-import type { Watcher } from './watch.ts';
-import { type WatcherGroup, WatcherIndex } from './watcher-index.ts';
+import { type WatcherGroup, WatcherIndex, type WatchRange } from './watcher-index.ts';
+
+/** Receives the events of a watcher. It may close watchers, but must not throw. */
+export interface WatchListener {
+  /**
+   * Receives a batch of events, and returns whether the subscriber can accept more. If it returns false, delivery
+   * pauses until {@link Subscriber.resume} is called.
+   */
+  events(batch: EventBatch): boolean;
+  /** Called if undelivered events were compacted. The watcher is closed. */
+  compacted(compactRevision: number): void;
+  /** Called if the history could not be read. The watcher is closed. */
+  failed(error: unknown): void;
+}
+
+/** The part of a watcher that a round reads and advances. */
+interface LaggingWatcher {
+  readonly subscriber: { isFull: boolean };
+  readonly range: WatchRange;
+  readonly variant: number;
+  readonly listener: WatchListener;
+  readonly state: 'synced' | 'unsynced' | 'closed';
+  nextRevision: number;
+}
 
 /** Maximum number of revisions in one response, as in etcd v3.6. */
 const REVISIONS_MAX = 1000;
@@ -19,26 +41,30 @@ const READ_BYTES_MAX = 4 << 20;
 const TURN_BYTES_MAX = 4 << 20;
 const RESPONSE_COST = 256;
 
-interface Unsynced {
+interface Unsynced<W> {
   /** Watchers that currently accept events. */
-  ready: readonly Watcher[];
+  ready: readonly W[];
   /** First revision to read. It must not be compacted. */
   from: number;
 }
 
-export class CatchUpRound {
+export class CatchUpRound<W extends LaggingWatcher> {
   /** First revision after this round. */
   readonly nextRevision: number;
-  readonly #waiting: Iterator<[watcher: Watcher, batches: EventBatches]>;
+  readonly #waiting: Iterator<[watcher: W, batches: EventBatches]>;
 
-  private constructor(nextRevision: number, waiting: Iterable<[watcher: Watcher, batches: EventBatches]>) {
+  private constructor(nextRevision: number, waiting: Iterable<[watcher: W, batches: EventBatches]>) {
     this.nextRevision = nextRevision;
     this.#waiting = waiting[Symbol.iterator]();
   }
 
   /** Reads a round for the watchers whose next revision is `from` or later. Throws `CorruptError`. */
-  static read(backend: BackendView, keys: WatchedKeys, { ready, from }: Unsynced): CatchUpRound {
-    const index = new WatcherIndex<Watcher>();
+  static read<W extends LaggingWatcher>(
+    backend: BackendView,
+    keys: WatchedKeys,
+    { ready, from }: Unsynced<W>,
+  ): CatchUpRound<W> {
+    const index = new WatcherIndex<W>();
     for (const watcher of ready) {
       const { nextRevision } = watcher;
       if (nextRevision >= from && nextRevision < from + REVISIONS_MAX) index.add(watcher);
@@ -50,7 +76,7 @@ export class CatchUpRound {
       readBytesMax: READ_BYTES_MAX,
       isWanted: (key) => index.has(key),
     });
-    const wanted = new Map<WatcherGroup<Watcher>, WatchEvent[]>();
+    const wanted = new Map<WatcherGroup<W>, WatchEvent[]>();
     for (const group of index.groups()) wanted.set(group, []);
     for (const { key, event } of past.events) index.find(key, (group) => wanted.get(group)!.push(event));
     return new CatchUpRound(past.nextRevision, eachWith(wanted, keys.revision));
@@ -60,7 +86,7 @@ export class CatchUpRound {
    * Delivers events for one turn of the event loop, and calls `passed` for each watcher that was advanced to the end of
    * the round. Returns whether the round is complete.
    */
-  deliver(passed: (watcher: Watcher) => void): boolean {
+  deliver(passed: (watcher: W) => void): boolean {
     for (let cost = 0; cost < TURN_BYTES_MAX; cost += RESPONSE_COST) {
       const next = this.#waiting.next();
       if (next.done) return true;
@@ -80,10 +106,10 @@ export class CatchUpRound {
   }
 }
 
-function* eachWith(
-  wanted: ReadonlyMap<WatcherGroup<Watcher>, readonly WatchEvent[]>,
+function* eachWith<W extends LaggingWatcher>(
+  wanted: ReadonlyMap<WatcherGroup<W>, readonly WatchEvent[]>,
   revision: number,
-): Generator<[watcher: Watcher, batches: EventBatches], void> {
+): Generator<[watcher: W, batches: EventBatches], void> {
   for (const [group, events] of wanted) {
     const batches = new EventBatches(events, revision);
     for (const watcher of group.members) yield [watcher, batches];

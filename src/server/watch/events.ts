@@ -7,8 +7,7 @@ import { Writer } from '../../bytes/memory/writer.ts';
 import { CorruptError } from '../../errors.ts';
 import { EVENT_TYPE } from '../../format/proto/mvccpb.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import type { Change } from '../../store/mvcc/key-change.ts';
-import type { KeyRange } from '../../store/mvcc/store.ts';
+import type { Change, KeyRange } from '../../store/mvcc/key-change.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 
 /** The part of the store that watching needs. */

@@ -8,23 +8,10 @@
  */
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { Change } from '../../store/mvcc/key-change.ts';
-import { CatchUpRound } from './catch-up.ts';
-import { type EventBatch, EventBatches, variantOf, type Wants } from './event-batch.ts';
+import { CatchUpRound, type WatchListener } from './catch-up.ts';
+import { EventBatches, variantOf, type Wants } from './event-batch.ts';
 import { type WatchedKeys, WatchEvent } from './events.ts';
 import { type WatcherGroup, WatcherIndex, type WatchRange } from './watcher-index.ts';
-
-/** Receives the events of a watcher. It may close watchers, but must not throw. */
-export interface WatchListener {
-  /**
-   * Receives a batch of events, and returns whether the subscriber can accept more. If it returns false, delivery
-   * pauses until {@link Subscriber.resume} is called.
-   */
-  events(batch: EventBatch): boolean;
-  /** Called if undelivered events were compacted. The watcher is closed. */
-  compacted(compactRevision: number): void;
-  /** Called if the history could not be read. The watcher is closed. */
-  failed(error: unknown): void;
-}
 
 export interface WatchOptions extends Wants {
   range: WatchRange;
@@ -77,7 +64,7 @@ export class WatchHub {
   readonly #synced = new WatcherIndex<Watcher>();
   readonly #unsynced = new Set<Watcher>();
   #isScheduled = false;
-  #round: CatchUpRound | undefined;
+  #round: CatchUpRound<Watcher> | undefined;
   /**
    * Revision from which the next catch-up round continues. If no watcher needs this revision or a later one, the round
    * starts from the lowest revision that is needed.
@@ -204,7 +191,7 @@ export class WatchHub {
   }
 
   /** Reads the next catch-up round. Returns undefined if no unsynced watcher is ready to receive events. */
-  #nextRound(): CatchUpRound | undefined {
+  #nextRound(): CatchUpRound<Watcher> | undefined {
     const ready = [...this.#unsynced].filter((watcher) => this.#isReady(watcher));
     if (ready.length === 0) return undefined;
     // Rounds sweep from old to new revisions and wrap around, so new watchers cannot starve the others.

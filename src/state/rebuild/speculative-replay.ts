@@ -19,8 +19,8 @@ import { type BackendView, type Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
-import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
+import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 
 /** The state that a speculative replay starts from. */
 export interface SpeculationBase {

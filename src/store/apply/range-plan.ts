@@ -3,7 +3,7 @@
  * range requests shares it. Source: etcd v3.6 server/etcdserver/txn.
  */
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../../format/proto/rpcpb.ts';
-import type { Head } from '../mvcc/store.ts';
+import type { Head } from '../mvcc/stored-cache.ts';
 
 type Ranked = Pick<Head, 'createRevision' | 'modRevision' | 'version'>;
 

@@ -22,7 +22,8 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
 import { joinLease, valueOf, viewKeyValue } from '../mvcc/key-value.ts';
-import { assertAmong, type Head, type MvccStore, rangeOf, type Stored } from '../mvcc/store.ts';
+import { assertAmong, type MvccStore, rangeOf } from '../mvcc/store.ts';
+import type { Head, Stored } from '../mvcc/stored-cache.ts';
 import type { Leases } from './leases.ts';
 import { answerRange, type ReadContext, readRange } from './range.ts';
 import { rejected } from './rejected.ts';

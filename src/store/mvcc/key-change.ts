@@ -3,8 +3,25 @@ import { latin1 } from '../../bytes/memory/order.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { KeyIndex } from './key-index.ts';
 import { encodeKeyValue, leaseWords } from './key-value.ts';
-import type { KeyRange, KeyTally, MvccStore } from './store.ts';
 import { encodeRevision, RecordView } from './record.ts';
+
+/** A key or key range. An undefined `end` means one key; an empty `end` means all keys from `key` on. */
+export interface KeyRange {
+  key: Uint8Array;
+  end: Uint8Array | undefined;
+}
+
+/** Operation counters since the store was opened. */
+export class KeyTally {
+  ranges = 0;
+  puts = 0;
+  /** Number of delete operations, regardless of how many keys they removed. */
+  deletes = 0;
+  /** Number of changes with more than one operation. */
+  txns = 0;
+  /** Total size of the keys and values that were put. */
+  putBytes = 0;
+}
 
 /** One change within a revision, as watchers receive it. */
 export interface Change {
@@ -27,7 +44,7 @@ const NOTHING = new Uint8Array();
 export interface ChangedStore {
   backend: Backend;
   keys: KeyIndex;
-  onLease: MvccStore['onLease'];
+  onLease: (key: string, from: bigint, to: bigint) => void;
   /** Returns the ids of live keys in byte order. */
   ids(range: KeyRange): number[];
   /** Whether a listener needs the changes. */

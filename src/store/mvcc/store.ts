@@ -9,20 +9,14 @@ import type { RangeRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend, ScanRange } from '../backend/backend.ts';
 import { Compaction } from './compaction.ts';
 import { type IndexedRecords, indexNothing, indexRecords } from './index-records.ts';
-import { type Change, KeyChange } from './key-change.ts';
+import { type Change, type ChangedStore, KeyChange, type KeyRange, KeyTally } from './key-change.ts';
 import type { KeyIndex } from './key-index.ts';
 import { joinLease, viewKeyValue } from './key-value.ts';
 import { decodeMark, encodeMark, FINISHED_KEY, SCHEDULED_KEY } from './marks.ts';
 import { encodeRevision } from './record.ts';
-import { StoredCache } from './stored-cache.ts';
+import { type Head, type Stored, StoredCache } from './stored-cache.ts';
 
 export type { Change };
-
-/** A key or key range. An undefined `end` means one key; an empty `end` means all keys from `key` on. */
-export interface KeyRange {
-  key: Uint8Array;
-  end: Uint8Array | undefined;
-}
 
 /** Converts a request's `range_end`, in which a single zero byte means no upper bound. */
 export function rangeOf(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
@@ -35,22 +29,6 @@ export function scanOf({ key, rangeEnd }: Pick<RangeRequest, 'key' | 'rangeEnd'>
   const { end } = rangeOf(key, rangeEnd);
   if (end === undefined) return { from: key, to: Buffer.concat([key, FIRST_KEY]) };
   return { from: key, to: endOf(end) };
-}
-
-/** The fields of a live key that the index holds. */
-export interface Head {
-  /** The key, as a `latin1` string. */
-  key: string;
-  createRevision: number;
-  modRevision: number;
-  version: number;
-  /** 0 if the key has no lease. */
-  lease: bigint;
-}
-
-export interface Stored extends Head {
-  /** An encoded mvccpb.KeyValue, which must not be modified. */
-  bytes: Uint8Array;
 }
 
 export interface ReadOptions {
@@ -96,18 +74,6 @@ const FIRST_KEY = Uint8Array.of(0);
 const firstOf = (key: Uint8Array): Uint8Array => (key.length === 0 ? FIRST_KEY : key);
 const endOf = (end: Uint8Array): Uint8Array | undefined => (end.length === 0 ? undefined : end);
 
-/** Operation counters since the store was opened. */
-export class KeyTally {
-  ranges = 0;
-  puts = 0;
-  /** Number of delete operations, regardless of how many keys they removed. */
-  deletes = 0;
-  /** Number of changes with more than one operation. */
-  txns = 0;
-  /** Total size of the keys and values that were put. */
-  putBytes = 0;
-}
-
 export class MvccStore {
   /** Main revision of the last change. */
   revision: number;
@@ -115,7 +81,7 @@ export class MvccStore {
   compactRevision: number;
   readonly tally = new KeyTally();
   /** Called when the lease of a key changes; 0 means no lease. */
-  onLease: (key: string, from: bigint, to: bigint) => void = () => {};
+  onLease: ChangedStore['onLease'] = () => {};
   /** Called with the changes of each new revision, in order. */
   onRevision: ((revision: number, changes: readonly Change[]) => void) | undefined;
   readonly #backend: Backend;

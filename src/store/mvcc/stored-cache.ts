@@ -3,7 +3,22 @@
  * has a young and an old generation. When the young generation is full, it becomes the old one, and the previous old
  * generation is dropped.
  */
-import type { Stored } from './store.ts';
+
+/** The fields of a live key that the index holds. */
+export interface Head {
+  /** The key, as a `latin1` string. */
+  key: string;
+  createRevision: number;
+  modRevision: number;
+  version: number;
+  /** 0 if the key has no lease. */
+  lease: bigint;
+}
+
+export interface Stored extends Head {
+  /** An encoded mvccpb.KeyValue, which must not be modified. */
+  bytes: Uint8Array;
+}
 
 /** Overhead of an entry, in addition to its record. */
 const ENTRY_SIZE = 256;

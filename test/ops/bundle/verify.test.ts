@@ -7,6 +7,7 @@ import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import { ioError } from '../../../src/bytes/disk/io-error.ts';
 import type { Layer } from '../../../src/check/report.ts';
 import { verify } from '../../../src/check/verify.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { createBundle } from '../../../src/ops/bundle/create.ts';
 import {
   decodeManifest,
@@ -15,7 +16,6 @@ import {
   MANIFEST_NAME,
 } from '../../../src/ops/bundle/manifest.ts';
 import { verifyBundle } from '../../../src/ops/bundle/verify.ts';
-import { plainContext } from '../../../src/ops/context.ts';
 import { tarOf } from '../../support/archives.ts';
 import { type Entry, saying, tarGz, untarGz } from '../../support/bundles.ts';
 import { fixture, unpacked } from '../../support/fixtures.ts';

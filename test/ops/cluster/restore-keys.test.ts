@@ -6,12 +6,12 @@ import { after, before, test } from 'node:test';
 import { prefixEnd } from '../../../src/bytes/memory/order.ts';
 import { Client } from '../../../src/client/client.ts';
 import { decodeKeyValue, prefixRange } from '../../../src/client/kv.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import {
   restoreKeys,
   type RestoreKeysOptions,
   type RestoreKeysReport,
 } from '../../../src/ops/cluster/restore-keys.ts';
-import { plainContext } from '../../../src/ops/context.ts';
 import { type Ran, runProgram } from '../../cli/program.ts';
 import { buildDatabase, put } from '../../store/database-builder.ts';
 import { fixture, unpacked } from '../../support/fixtures.ts';

@@ -6,7 +6,7 @@ import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { type Finding, ToolError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { type DuOptions, measureSpace, type SpaceReport } from '../../../src/ops/inspect/du.ts';
 import { bytesOf, type SpaceSums } from '../../../src/ops/inspect/space/rows.ts';
 import { defragment } from '../../../src/ops/maintenance/defrag.ts';

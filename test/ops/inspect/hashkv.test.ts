@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { hashKV, type HashKVReport } from '../../../src/ops/inspect/hashkv.ts';
 import { memberOf } from '../../check/directories.ts';
 import { commit, hurry } from '../../check/writer.ts';

@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { convert } from '../../../src/ops/maintenance/convert.ts';
 import { LevelBackend } from '../../../src/server/backend/level.ts';
 import { tarOf } from '../../support/archives.ts';

@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
 import { RefusedError, ToolError } from '../../../src/errors.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { defragment, type DefragTarget } from '../../../src/ops/maintenance/defrag.ts';
 import { snapshotStatus } from '../../../src/ops/snapshot/status.ts';

@@ -18,7 +18,7 @@ import { CorruptError } from '../../../src/errors.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile, formatSnapName } from '../../../src/format/snap/file.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { editDatabase, type EditReport } from '../../../src/ops/maintenance/edit.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit/changes.ts';

@@ -15,8 +15,8 @@ import {
 import { join } from 'node:path';
 import test from 'node:test';
 import { identityOf, writersOf } from '../../../src/bytes/disk/open-file-holders.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { readDatabaseSchema } from '../../../src/member/reader.ts';
-import { plainContext } from '../../../src/ops/context.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../../src/ops/maintenance/migrate/plan.ts';
 import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile } from '../../../src/format/snap/file.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { checkV2Store } from '../../../src/ops/maintenance/v2store.ts';
 import { unpacked } from '../../support/fixtures.ts';
 import { appendTo, copyFixture, copyMember, treeOf } from '../../support/member-copy.ts';

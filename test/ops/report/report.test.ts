@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { type HtmlReportOptions, writeHtmlReport } from '../../../src/ops/report/report.ts';
 import { buildDatabase, deletion, type Pair, put, sealed, text } from '../../store/database-builder.ts';
 import { fixture, memberDir } from '../../support/fixtures.ts';

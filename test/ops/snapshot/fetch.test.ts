@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { verify } from '../../../src/check/verify.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { type FetchOptions, fetchSnapshot } from '../../../src/ops/snapshot/fetch.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import type { Stream } from '../../../src/server/transport/handler-types.ts';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { assertMetricsPath, writeMetricsFile } from '../../../src/ops/snapshot/metrics-file.ts';
 import { plantMember } from '../../check/directories.ts';
 import { faultyDisk, recordingDisk } from '../../support/faulty-disk.ts';

@@ -10,7 +10,7 @@ import { BulkWriter } from '../../../src/format/bolt/bulk.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { editBolt } from '../../../src/format/bolt/tx.ts';
 import { decodeSnapFile } from '../../../src/format/snap/file.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import {
   type RestoreOptions,
   type RestoreReport,

@@ -7,7 +7,7 @@ import { verify } from '../../../src/check/verify.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { listSegments } from '../../../src/format/wal/reader.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { snapshotStatus } from '../../../src/ops/snapshot/status.ts';
 import { hurry } from '../../check/writer.ts';
 import { buildDatabase, bump, deletion, put, sealed, text } from '../../store/database-builder.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import type { BackupSummary } from '../../../src/ops/snapshot/backup-summary.ts';
 import { listInputs, verifySeries } from '../../../src/ops/snapshot/verify-series.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';

@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { VerifyReport } from '../../../src/index.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import { filesIn, plantMember } from '../../check/directories.ts';
 import { hurry } from '../../check/writer.ts';

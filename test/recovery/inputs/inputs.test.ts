@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit/changes.ts';
 import { recover, type RecoverReport } from '../../../src/ops/recover.ts';

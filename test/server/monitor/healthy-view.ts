@@ -1,7 +1,7 @@
 /** A mutable `ServerView` of a healthy server. */
 import type { ServerLog } from '../../../src/server/log.ts';
 import type { ServerView } from '../../../src/server/monitor/server-view.ts';
-import { KeyTally } from '../../../src/store/mvcc/store.ts';
+import { KeyTally } from '../../../src/store/mvcc/key-change.ts';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 

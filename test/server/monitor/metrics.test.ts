@@ -4,7 +4,7 @@ import { CallStats, MethodStats } from '../../../src/server/monitor/measure.ts';
 import { createMetrics, type MetricsOptions } from '../../../src/server/monitor/metrics.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';
 import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
-import { KeyTally } from '../../../src/store/mvcc/store.ts';
+import { KeyTally } from '../../../src/store/mvcc/key-change.ts';
 import { healthyView } from './healthy-view.ts';
 
 /** Metrics used by etcd-mixin (contrib/mixin in etcd 3.6), except peer metrics. */

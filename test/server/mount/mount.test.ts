@@ -10,7 +10,7 @@ import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { CorruptError, RefusedError, ToolError, UsageError } from '../../../src/errors.ts';
 import { event, EVENT_TYPE, keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';

@@ -1,8 +1,8 @@
 /** A store with unlimited history that generates records on demand. */
 import type { BackendView, Pair, ScanRange } from '../../../src/store/backend/backend.ts';
 import { encodeKeyValue } from '../../../src/store/mvcc/key-value.ts';
-import type { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import type { MvccStore } from '../../../src/store/mvcc/store.ts';
 
 const REST = { createRevision: 2, version: 1, leaseLow: 0, leaseHigh: 0 };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyNotifier } from '../../../src/server/services/key-notifier.ts';
-import type { KeyRange } from '../../../src/store/mvcc/store.ts';
+import type { KeyRange } from '../../../src/store/mvcc/key-change.ts';
 import { put, remove, StateMachine } from '../../store/apply/state-machine.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);

@@ -6,8 +6,8 @@ import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { Applier, type ApplierOptions, type Outcome } from '../../../src/store/apply/applier.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
-import { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { RecordView } from '../../../src/store/mvcc/record.ts';
+import { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { text } from '../database-builder.ts';
 
 export type Request = MessageInit<InternalRaftRequest>;

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
-import { plainContext } from '../../../src/ops/context.ts';
+import { plainContext } from '../../../src/input/context.ts';
 import { defragment } from '../../../src/ops/maintenance/defrag.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';

@@ -1,8 +1,7 @@
 /** Tests of the cache of recently read records. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Stored } from '../../../src/store/mvcc/store.ts';
-import { StoredCache } from '../../../src/store/mvcc/stored-cache.ts';
+import { type Stored, StoredCache } from '../../../src/store/mvcc/stored-cache.ts';
 
 const stored = (modRevision: number, size = 100): Stored => ({
   key: 'k',

@@ -1,11 +1,11 @@
 /** A hub on an in-memory store with manually triggered turns, and a client that records its events. */
 import { event } from '../../../src/format/proto/mvccpb.ts';
+import type { WatchListener } from '../../../src/server/watch/catch-up.ts';
 import type { EventBatch } from '../../../src/server/watch/event-batch.ts';
 import {
   type Subscriber,
   type Watcher,
   WatchHub,
-  type WatchListener,
   type WatchOptions,
 } from '../../../src/server/watch/watch.ts';
 import type { WatchRange } from '../../../src/server/watch/watcher-index.ts';

@@ -1,7 +1,6 @@
 /** Draws a map of the database's pages as letters that fit the terminal width. A legend accounts for every page. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
-import { type Cell, gridOf } from '../../../ops/inspect/db/map-cells.ts';
-import type { PageMap } from '../../../ops/inspect/db/map.ts';
+import { type Cell, gridOf, type PageMap } from '../../../ops/inspect/db/map-cells.ts';
 import type { SurveyedRun } from '../../../ops/inspect/db/survey.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import type { Colour, Terminal } from '../../terminal.ts';

@@ -4,9 +4,9 @@
  */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { assertUnchanged } from '../../../store/database.ts';
 import { hashKv } from '../../../store/mvcc/hash.ts';
-import type { Context } from '../../context.ts';
 import type { Conflict } from './conflicts.ts';
 import { type ComparedMember, type OpenMember } from './member.ts';
 

@@ -1,7 +1,7 @@
 /** `db buckets`: lists the top-level buckets of a database. */
 import type { FindingSink } from '../../../errors.ts';
 import { type Bucket, bucketsIn } from '../../../format/bolt/file.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { readDatabase, type Sink } from './reading.ts';
 
 /** Calls `onBucket` for each top-level bucket, in name order. */

@@ -9,7 +9,7 @@ import { FIRST_DATA_PAGE } from '../../../format/bolt/layout.ts';
 import { checkMetas } from '../../../format/bolt/meta.ts';
 import { Page } from '../../../format/bolt/page.ts';
 import { CLAIM, PageSet } from '../../../format/bolt/reachable-pages.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { readDatabase, type Reading } from './reading.ts';
 import { surveyPages } from './survey.ts';
 

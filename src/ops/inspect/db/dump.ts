@@ -1,7 +1,7 @@
 /** `db dump`: reads the raw bytes of pages. */
 import type { FindingSink } from '../../../errors.ts';
 import { RawPages } from '../../../format/bolt/raw-pages.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { assertPages, readDatabase, type Sink } from './reading.ts';
 
 /** One page, excluding its overflow pages. */

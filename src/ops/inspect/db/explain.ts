@@ -4,7 +4,7 @@ import { type AnnotatePageOptions, annotatePage } from '../../../format/bolt/ann
 import type { Page } from '../../../format/bolt/page.ts';
 import { elementsOf, findOutside, RawPages } from '../../../format/bolt/raw-pages.ts';
 import type { Note } from '../../../format/proto/annotate.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { pageOwnerOf, type PageOwner } from './owner.ts';
 import { assertPages, readDatabase, type Reading, type Sink } from './reading.ts';
 import { isRevision, meaningsOf } from './row-meaning.ts';

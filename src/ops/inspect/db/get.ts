@@ -1,6 +1,6 @@
 /** `db get`: reads one value. */
 import type { FindingSink } from '../../../errors.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { findBucket, findKey } from './lookup.ts';
 import { readDatabase } from './reading.ts';
 

@@ -1,7 +1,7 @@
 /** `db hash`: hashes the database like `Maintenance.Hash`, excluding fields that differ between members. */
 import { BoltFile } from '../../../format/bolt/file.ts';
+import type { Context } from '../../../input/context.ts';
 import { hashDatabase } from '../../../store/database-hash.ts';
-import type { Context } from '../../context.ts';
 import { readDatabase } from './reading.ts';
 
 export interface DatabaseHash {

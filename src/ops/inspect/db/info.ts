@@ -2,7 +2,7 @@
 import { checkSize } from '../../../check/database.ts';
 import type { FindingSink } from '../../../errors.ts';
 import { checkMetas, type Meta } from '../../../format/bolt/meta.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { readDatabase } from './reading.ts';
 
 export interface DatabaseInfo {

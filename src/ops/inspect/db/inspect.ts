@@ -2,7 +2,7 @@
 import type { FindingSink } from '../../../errors.ts';
 import { BucketWalk, type BucketPlace } from '../../../format/bolt/bucket-walk.ts';
 import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { readDatabase, type Sink } from './reading.ts';
 
 export interface InspectedBucket {

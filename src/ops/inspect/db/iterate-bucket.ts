@@ -1,7 +1,7 @@
 /** `db iterate-bucket`: lists the rows of a bucket in reverse order, raw or decoded. */
 import { CorruptError, type FindingSink, findingOf } from '../../../errors.ts';
 import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { type DecodedRow, decodeRow, rawRow } from './decoded-row.ts';
 import { findBucket } from './lookup.ts';
 import { readDatabase, type Sink } from './reading.ts';

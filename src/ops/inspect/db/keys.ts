@@ -1,7 +1,7 @@
 /** `db keys`: lists the keys of one bucket. */
 import type { FindingSink } from '../../../errors.ts';
 import { ELEMENT_BUCKET } from '../../../format/bolt/layout.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { findBucket } from './lookup.ts';
 import { readDatabase, type Sink } from './reading.ts';
 

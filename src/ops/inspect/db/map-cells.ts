@@ -1,6 +1,14 @@
 /** Groups the pages of a page map into a bounded number of cells. */
-import type { PageMap } from './map.ts';
-import type { PageKind } from './survey.ts';
+import type { PageKind, SurveyedRun } from './survey.ts';
+
+export interface PageMap {
+  pageSize: number;
+  /** High-water mark. */
+  pageCount: number;
+  /** Page count for each kind that occurs, in the order of {@link PAGE_KINDS}. */
+  counts: ReadonlyMap<PageKind, number>;
+  runs(): Iterable<SurveyedRun>;
+}
 
 /** Kind of a cell. A `mixed` cell has more free pages than used ones. */
 export type Cell = PageKind | 'mixed';

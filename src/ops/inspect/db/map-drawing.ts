@@ -1,7 +1,6 @@
 /** Draws a page map as SVG: rows of cells and a legend with counts. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
-import { type Cell, type Grid, gridOf } from './map-cells.ts';
-import type { PageMap } from './map.ts';
+import { type Cell, type Grid, gridOf, type PageMap } from './map-cells.ts';
 
 /** A palette that is readable with red-green colour blindness. */
 const COLOURS: Readonly<Record<Cell, string>> = {

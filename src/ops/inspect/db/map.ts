@@ -1,19 +1,11 @@
 /** `db map`: shows how the pages of a file are used, as a grid in which each cell covers one or more pages. */
 import type { FindingSink } from '../../../errors.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { OutputFile } from '../../output-file.ts';
+import type { PageMap } from './map-cells.ts';
 import { drawMap } from './map-drawing.ts';
 import { readDatabase } from './reading.ts';
-import { PAGE_KINDS, type PageKind, type SurveyedRun, type PageSurvey, surveyPages } from './survey.ts';
-
-export interface PageMap {
-  pageSize: number;
-  /** High-water mark. */
-  pageCount: number;
-  /** Page count for each kind that occurs, in the order of {@link PAGE_KINDS}. */
-  counts: ReadonlyMap<PageKind, number>;
-  runs(): Iterable<SurveyedRun>;
-}
+import { PAGE_KINDS, type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 
 export interface MapOptions {
   report: FindingSink;

@@ -2,7 +2,7 @@
 import { CorruptError, type FindingSink, ToolError } from '../../../errors.ts';
 import { ELEMENT_SIZE, HEADER_SIZE, pageTypeName } from '../../../format/bolt/layout.ts';
 import { elementOf, type RawElement, RawPages } from '../../../format/bolt/raw-pages.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { assertPages, readDatabase } from './reading.ts';
 
 export interface ItemOptions {

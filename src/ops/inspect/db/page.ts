@@ -3,7 +3,7 @@ import { checkSize } from '../../../check/database.ts';
 import { CorruptError, type FindingSink, findingOf } from '../../../errors.ts';
 import type { Page } from '../../../format/bolt/page.ts';
 import { findOutside, RawPages } from '../../../format/bolt/raw-pages.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { nextPage } from './pages.ts';
 import { assertPages, readDatabase, type Reading, type Sink } from './reading.ts';
 import { isNeeded, type PageKind, type PageSurvey, surveyPages } from './survey.ts';

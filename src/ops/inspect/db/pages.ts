@@ -2,7 +2,7 @@
 import type { FindingSink } from '../../../errors.ts';
 import { pageTypeName } from '../../../format/bolt/layout.ts';
 import { RawPages } from '../../../format/bolt/raw-pages.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { readDatabase, type Sink } from './reading.ts';
 import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 

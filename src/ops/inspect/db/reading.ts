@@ -7,9 +7,9 @@ import { advised } from '../../../check/advice.ts';
 import { type Finding, type FindingSink, ToolError } from '../../../errors.ts';
 import type { BoltFile } from '../../../format/bolt/file.ts';
 import { openStill } from '../../../input/consistent-copy.ts';
+import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { assertUnchanged, type Database } from '../../../store/database.ts';
-import type { Context } from '../../context.ts';
 
 /** Maximum number of buffered findings. */
 const WAITING_MAX = 1000;

@@ -2,7 +2,7 @@
 import type { FindingSink } from '../../../errors.ts';
 import { BucketWalk } from '../../../format/bolt/bucket-walk.ts';
 import { type Bucket, bucketsIn } from '../../../format/bolt/file.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { readDatabase, type Reading } from './reading.ts';
 
 /** Totals over the selected buckets and their nested buckets. Sizes are in bytes. */

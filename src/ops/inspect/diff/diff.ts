@@ -3,9 +3,9 @@
  * the revision differs, the values are read and compared.
  */
 import { Pacer } from '../../../bytes/work/pacer.ts';
+import type { Context } from '../../../input/context.ts';
 import type { State } from '../../../state/state.ts';
 import type { KeyEntry } from '../../../store/mvcc/key-directory.ts';
-import type { Context } from '../../context.ts';
 import { ValueReader } from '../kv/value-reader.ts';
 import { groupingOf, type GroupingOptions } from '../space/grouping.ts';
 import { firstDifference, type StoredValue } from '../value-diff/stored.ts';

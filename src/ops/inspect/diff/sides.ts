@@ -3,9 +3,9 @@ import { existsSync, realpathSync } from 'node:fs';
 import { prefixEnd } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { type ErrorCode, type FindingSink, ToolError, UsageError } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { assertHeldRevision } from '../../../store/mvcc/held-revision.ts';
-import type { Context } from '../../context.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
 
 export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionConfig' | 'walDir'> {

@@ -1,6 +1,6 @@
 /** `k8s dump`: reads every object with all its stored data. */
 import type { KubeValue } from '../../../format/kube/value.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { type ObjectsOptions, readObjects, type StoredObject } from './objects.ts';
 
 export type DumpedObject = StoredObject & { value: KubeValue };

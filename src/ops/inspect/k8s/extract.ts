@@ -7,7 +7,7 @@ import type { RegistryKey } from '../../../format/kube/registry.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import { toYaml } from '../../../format/kube/yaml.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { assertAbsentOrEmpty } from '../../output-path.ts';
 import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
 import { manifestName } from './manifest-name.ts';

@@ -2,7 +2,7 @@
 import { ToolError } from '../../../errors.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { type Deletions, type ObjectsOptions, readObjects, type StoredObject } from './objects.ts';
 import { servedObject } from './served.ts';
 

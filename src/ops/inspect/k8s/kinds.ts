@@ -1,5 +1,5 @@
 /** `k8s kinds`: reports the number and size of objects by kind. */
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { type ObjectsOptions, readObjects } from './objects.ts';
 
 export interface KindRow {

@@ -1,6 +1,6 @@
 /** `k8s ls`: lists objects, one per row. */
 import type { KubeHead } from '../../../format/kube/value.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import { type Deletions, type ObjectsOptions, readObjects } from './objects.ts';
 
 export interface ObjectRow {

@@ -13,10 +13,10 @@ import {
   type KubeValue,
 } from '../../../format/kube/value.ts';
 import type { JsonValue } from '../../../format/proto/json-ids.ts';
+import type { Context } from '../../../input/context.ts';
 import { type Deletion, findDeletion } from '../../../state/deletion.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
-import type { Context } from '../../context.ts';
 import { type IsMeant, meaningOf } from './resource-words.ts';
 
 export interface ObjectsOptions extends StateOptions {

@@ -1,13 +1,13 @@
 /** `kv events`: reconstructs watch events from the stored records. */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { readState } from '../../../state/state.ts';
 import type { ScanRange } from '../../../store/backend/backend.ts';
 import { assertHeldRevision } from '../../../store/mvcc/held-revision.ts';
 import { keyFilter } from '../../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
-import type { Context } from '../../context.ts';
 import { headOf, PreviousRecords } from './previous.ts';
 import { shownKeyParts, type ShownKey } from './shown-key.ts';
 

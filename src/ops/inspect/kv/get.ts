@@ -7,12 +7,15 @@ import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
 import type { ResponseHeader } from '../../../format/proto/kvpb.ts';
 import type { RangeRequest } from '../../../format/proto/rpcpb.ts';
+import { listSegments } from '../../../format/wal/reader.ts';
+import type { Context } from '../../../input/context.ts';
+import { walOwnerOf } from '../../../member/identity.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { planOf, type RangePlan } from '../../../store/apply/range-plan.ts';
+import { schemaRows } from '../../../store/backend/stored-rows.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../../store/mvcc/store.ts';
-import type { Context } from '../../context.ts';
-import { headerOf } from './header.ts';
+import { decodeSchema } from '../../../store/schema/state.ts';
 import { type Order, OrderedKeys } from './ordered.ts';
 import type { ShownKey } from './shown-key.ts';
 import { ValueReader } from './value-reader.ts';
@@ -122,4 +125,15 @@ function shownOf(entry: KeyEntry, values: ValueReader | undefined): ShownKey {
   const valueSize = values ? entry.valueSize : 0;
   const value = values?.parts(entry) ?? [];
   return { key, createRevision, modRevision, version, lease, valueSize, value };
+}
+
+/** Returns the header. Malformed member rows are passed to `report`. */
+export function headerOf(
+  { rows, input, databaseName, newestRevision }: State,
+  report: FindingSink,
+): ResponseHeader {
+  const { members } = decodeSchema(schemaRows(rows), { file: databaseName, report });
+  const segments = input.walDir === undefined ? [] : listSegments(input.walDir).segments;
+  const ids = members.map(({ id }) => id);
+  return { ...walOwnerOf(rows, ids, segments), revision: newestRevision };
 }

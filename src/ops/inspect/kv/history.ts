@@ -2,6 +2,7 @@
 import { latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, type FindingSink } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import type { Pair, ScanRange } from '../../../store/backend/backend.ts';
 import { keyFilter } from '../../../store/mvcc/key-directory.ts';
@@ -9,7 +10,6 @@ import { joinLease } from '../../../store/mvcc/key-value.ts';
 import { decodeMark, FINISHED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision, type RecordView } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
-import type { Context } from '../../context.ts';
 import type { ValueChange } from '../value-diff/values.ts';
 import { PreviousRecords } from './previous.ts';
 import { shownKeyParts } from './shown-key.ts';

@@ -2,12 +2,12 @@
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, type FindingSink, findingOf } from '../../../errors.ts';
 import { type Lease, lease as leaseMessage } from '../../../format/proto/leasepb.ts';
+import type { Context } from '../../../input/context.ts';
 import { readState } from '../../../state/state.ts';
 import type { BackendView } from '../../../store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { leaseWords } from '../../../store/mvcc/key-value.ts';
 import { LeaseIdSet } from '../../../store/schema/lease-ids.ts';
-import type { Context } from '../../context.ts';
 import { OrderedKeys } from './ordered.ts';
 
 export interface LeaseOptions {

@@ -1,10 +1,10 @@
 /** Reads the metadata buckets: members, users, alarms and other fields stored alongside the keys. */
 import type { FindingSink } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { readState } from '../../../state/state.ts';
 import { schemaRows } from '../../../store/backend/stored-rows.ts';
 import { type Row } from '../../../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
-import type { Context } from '../../context.ts';
 
 export interface SchemaOptions {
   walDir: string | undefined;

@@ -5,9 +5,9 @@
 import { prefixEnd } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { readState, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
-import type { Context } from '../../context.ts';
 
 export interface TreeOptions extends Pick<StateOptions, 'until'> {
   /** Byte prefix of the keys to list. */

@@ -4,18 +4,18 @@
  * checks for problems that appear while the server runs.
  */
 import { pathArgument } from '../../../bytes/text/shell.ts';
-import type { InputKind } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
 import { type Finding, ToolError } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { ClusterLog } from '../../../member/cluster-log.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
 import { clusterOf } from '../../../member/membership.ts';
+import type { InputKind } from '../../../member/paths.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import { parseVersion } from '../../../store/schema/migrate.ts';
-import type { Context } from '../../context.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from './input.ts';

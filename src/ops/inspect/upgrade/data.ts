@@ -1,7 +1,7 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
 import { verify } from '../../../check/verify.ts';
 import type { Finding } from '../../../errors.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 import type { UpgradeInput } from './input.ts';
 
 const DISAGREEMENT = /^(?:agreement\.|log\.tail|schema\.membership)/;

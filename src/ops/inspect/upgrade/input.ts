@@ -7,13 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, type FindingSink, ToolError } from '../../../errors.ts';
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
+import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { MemberState } from '../../../member/member-state.ts';
 import { type InputPaths } from '../../../member/paths.ts';
 import { readBeside, schemaOf } from '../../../member/reader.ts';
 import { changedWhileRead, hasChanged, openDatabase } from '../../../store/database.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
-import type { Context } from '../../context.ts';
 
 export interface UpgradeInput {
   input: InputPaths;

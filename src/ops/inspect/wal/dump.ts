@@ -11,8 +11,8 @@ import type { HardState, SnapshotMetadata } from '../../../format/proto/raftpb.t
 import { parseSnapName, readSnapFile } from '../../../format/snap/file.ts';
 import type { Position } from '../../../format/wal/reader.ts';
 import type { WalRecord } from '../../../format/wal/segment.ts';
+import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
-import type { Context } from '../../context.ts';
 import { EntriesInForce } from './effective-entries.ts';
 import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
 import { entryIndexOf, type RecordContent, recordContent } from './record.ts';

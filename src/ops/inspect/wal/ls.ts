@@ -7,8 +7,8 @@ import type { Metadata } from '../../../format/proto/memberpb.ts';
 import { oldSegments } from '../../../format/wal/name.ts';
 import { highestIndex, type WalEvent } from '../../../format/wal/reader.ts';
 import type { SegmentEnd } from '../../../format/wal/segment.ts';
+import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
-import type { Context } from '../../context.ts';
 import { openWal, walkWal } from './walk.ts';
 
 /** Default of etcd's `--max-wals`. */

@@ -2,8 +2,8 @@
 import type { Layer, VerifyReport } from '../../../check/report.ts';
 import { verifyWal } from '../../../check/verify-wal.ts';
 import type { Finding } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { openInput } from '../../../input/input.ts';
-import type { Context } from '../../context.ts';
 import { reportForEngine, unreadableReport, withRecoverCommand } from '../../verdict.ts';
 
 export interface VerifyLogOptions {

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { type FindingSink, ToolError } from '../../../errors.ts';
 import { listSegments, type WalEvent, WalReader, type Segment } from '../../../format/wal/reader.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../../input/context.ts';
 
 /** A listing of a WAL directory. */
 export interface OpenWal {

@@ -2,6 +2,7 @@
 import { ownerOf } from '../../../bytes/disk/ownership.ts';
 import { commit, stageDirectory } from '../../../bytes/disk/staging.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
+import type { Context } from '../../../input/context.ts';
 import { LevelView } from '../../../store/backend/level-files.ts';
 import {
   type Converted,
@@ -11,7 +12,6 @@ import {
   verifyWrittenLevel,
 } from '../../../store/level-copy.ts';
 import { rewrite, type RowSource } from '../../../store/rewrite.ts';
-import type { Context } from '../../context.ts';
 import { assertAbsent } from '../../output-path.ts';
 import { assertNoWriter } from '../rewrite/exclusive.ts';
 import { diskLike, rebuildLevel } from '../rewrite/level-rebuild.ts';

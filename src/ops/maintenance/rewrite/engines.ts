@@ -13,6 +13,7 @@ import {
 } from '../../../bytes/disk/staging.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
+import type { Context } from '../../../input/context.ts';
 import { engineAt, type EngineName } from '../../../store/backend/engine-name.ts';
 import { LevelView } from '../../../store/backend/level-files.ts';
 import { assertUnchanged, openDatabase } from '../../../store/database.ts';
@@ -20,7 +21,6 @@ import { levelSource, levelTarget } from '../../../store/level-copy.ts';
 import { hashKv, type RevisionHash } from '../../../store/mvcc/hash.ts';
 import { boltTarget, createFile } from '../../../store/new-file.ts';
 import type { Edits, RewriteTarget, RowSource } from '../../../store/rewrite.ts';
-import type { Context } from '../../context.ts';
 import { defragmentFile } from '../defrag/bolt.ts';
 import { type Defragmented, defragmentLevel, type DefragPlan } from '../defrag/level.ts';
 import { stageDatabase } from '../migrate/files.ts';

@@ -7,9 +7,9 @@ import { entryAt, isThere } from '../../../bytes/disk/directory.ts';
 import { isLockedByOther, type Lock, lockExclusive, type LockOptions } from '../../../bytes/disk/lock.ts';
 import { type FileIdentity, identityOf, writersOf } from '../../../bytes/disk/open-file-holders.ts';
 import { RefusedError, ToolError, UsageError } from '../../../errors.ts';
+import type { Context } from '../../../input/context.ts';
 import { levelLockOf } from '../../../member/locate.ts';
 import { engineAt } from '../../../store/backend/engine-name.ts';
-import type { Context } from '../../context.ts';
 
 /** Throws unless `path` is a database. Rejects a symbolic link to a file, because the rename would replace the link. */
 export function assertDatabase(path: string): void {

@@ -7,12 +7,12 @@ import { latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
+import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
-import { isDataError } from '../../../state/base.ts';
+import { isDataError, openBase } from '../../../state/base.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
-import type { Context } from '../../context.ts';
 import { newestRevision } from './source.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
@@ -105,7 +105,7 @@ async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
   const pacer = new Pacer({ signal: input.context.signal });
   input.assertSound();
   if (input.files.walDir === undefined) return undefined;
-  const base = await input.openBase({ pacer });
+  const base = await openBase(input.files, { pacer });
   try {
     const { kind, loss, database, schema, wal } = base;
     if (kind !== 'database' || loss !== undefined) return undefined;

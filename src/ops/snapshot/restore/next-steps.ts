@@ -5,7 +5,16 @@ import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
-import type { RestoredMember } from './report.ts';
+
+export interface RestoredMember {
+  id: bigint;
+  name: string;
+  peerUrls: string[];
+  isLearner: boolean;
+  /** Data directory of the member. Absent if this run does not restore the member. */
+  dataDir?: string;
+  walDir?: string;
+}
 
 /** One step, with the commands that carry it out. */
 export interface NextStep {

@@ -4,12 +4,12 @@
  */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
+import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
 import { isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
-import type { Context } from '../../context.ts';
 
 export interface OldMembers {
   path: string;

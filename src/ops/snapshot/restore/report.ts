@@ -6,7 +6,7 @@ import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
-import { neededFlags, type NextStep, nextStepsOf } from './next-steps.ts';
+import { neededFlags, type NextStep, nextStepsOf, type RestoredMember } from './next-steps.ts';
 import type { OldMembers } from './old-members.ts';
 import {
   choiceNotes,
@@ -17,16 +17,6 @@ import {
   startWarnings,
 } from './pitfalls.ts';
 import type { SpaceNeed } from './target.ts';
-
-export interface RestoredMember {
-  id: bigint;
-  name: string;
-  peerUrls: string[];
-  isLearner: boolean;
-  /** Data directory of the member. Absent if this run does not restore the member. */
-  dataDir?: string;
-  walDir?: string;
-}
 
 export interface RestoreReport {
   path: string;

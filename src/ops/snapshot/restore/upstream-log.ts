@@ -1,8 +1,8 @@
 /** The log lines that etcdutl writes during a restore. */
 import { formatId } from '../../../format/ids.ts';
+import type { Context } from '../../../input/context.ts';
 import type { RestoredCluster } from '../../../member/cluster-plan.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
-import type { Context } from '../../context.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
 import { type MemberTarget, snapDirOf, walDirOf } from './target.ts';

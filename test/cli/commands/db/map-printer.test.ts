@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mapText } from '../../../../src/cli/commands/db/map-printer.ts';
-import type { PageMap } from '../../../../src/ops/inspect/db/map.ts';
+import type { PageMap } from '../../../../src/ops/inspect/db/map-cells.ts';
 
 const RUNS = [
   { first: 0, count: 2, kind: 'meta' },

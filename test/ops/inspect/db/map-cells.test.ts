@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gridOf } from '../../../../src/ops/inspect/db/map-cells.ts';
-import type { PageMap } from '../../../../src/ops/inspect/db/map.ts';
+import { gridOf, type PageMap } from '../../../../src/ops/inspect/db/map-cells.ts';
 import type { SurveyedRun } from '../../../../src/ops/inspect/db/survey.ts';
 
 function mapOf(...runs: readonly (readonly [SurveyedRun['kind'], number])[]): PageMap {

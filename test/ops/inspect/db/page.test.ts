@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { explainPages } from '../../../../src/ops/inspect/db/explain.ts';
 import { showPages } from '../../../../src/ops/inspect/db/page.ts';
 import { boltFile } from '../../../support/bolt-spec.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { MemorySource } from '../../../../src/bytes/disk/source.ts';
 import { CorruptError, type Finding } from '../../../../src/errors.ts';
 import { encodeMetaPage, readMetas } from '../../../../src/format/bolt/meta.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { readDatabase, type Reading } from '../../../../src/ops/inspect/db/reading.ts';
 import { fixture } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';

@@ -5,7 +5,7 @@ import { after, describe, test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
 import { type JsonObject, parseJson } from '../../../../src/format/proto/json-ids.ts';
 import { keyValue } from '../../../../src/format/proto/mvccpb.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import {
   type DiffOptions,
   type DiffReport,

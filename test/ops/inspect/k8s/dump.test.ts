@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { type DumpedObject, dumpObjects } from '../../../../src/ops/inspect/k8s/dump.ts';
 import type { ObjectsOptions } from '../../../../src/ops/inspect/k8s/objects.ts';
 import { unpacked } from '../../../support/fixtures.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parse } from 'yaml';
 import type { Finding } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import {
   extractObjects,
   type ExtractOptions,

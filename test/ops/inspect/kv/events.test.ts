@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
 import { event as eventMessage, type KeyValue } from '../../../../src/format/proto/mvccpb.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { type EventOptions, type KeyEvent, listEvents } from '../../../../src/ops/inspect/kv/events.ts';
 import { readEvents } from '../../../../src/server/watch/events.ts';
 import { text } from '../../../store/database-builder.ts';

@@ -9,7 +9,7 @@ import {
   SORT_ORDER,
   SORT_TARGET,
 } from '../../../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { getKeys } from '../../../../src/ops/inspect/kv/get.ts';
 import { answerRange } from '../../../../src/store/apply/range.ts';
 import { text } from '../../../store/database-builder.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { type ListedLease, listLeases } from '../../../../src/ops/inspect/kv/leases.ts';
 import { buildDatabase, leaseRow, put, text } from '../../../store/database-builder.ts';
 import { scratch } from '../../../support/scratch.ts';

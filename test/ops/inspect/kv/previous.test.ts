@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Pacer } from '../../../../src/bytes/work/pacer.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { PreviousRecords } from '../../../../src/ops/inspect/kv/previous.ts';
 import { readState } from '../../../../src/state/state.ts';
 import { KeyTable } from '../../../../src/store/mvcc/key-table.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { listTree, type TreeNode } from '../../../../src/ops/inspect/kv/tree.ts';
 import { text } from '../../../store/database-builder.ts';
 import { TwinStore } from '../../../store/twin-store.ts';

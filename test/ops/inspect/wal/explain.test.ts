@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { dumpRecords } from '../../../../src/ops/inspect/wal/dump.ts';
 import { explainOffset } from '../../../../src/ops/inspect/wal/explain.ts';
 import { memberOf, SEGMENT_0 } from '../../../check/directories.ts';

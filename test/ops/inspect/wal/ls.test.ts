@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { realDisk } from '../../../../src/bytes/disk/disk.ts';
 import { formatSegmentName } from '../../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../../src/format/wal/writer.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { listWal } from '../../../../src/ops/inspect/wal/ls.ts';
 import { scratch } from '../../../support/scratch.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Finding } from '../../../../src/errors.ts';
 import { ToolError } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { openWal, walkWal } from '../../../../src/ops/inspect/wal/walk.ts';
 import { FrameBuffer } from '../../../../src/server/raft-log/frames.ts';
 import { SEGMENT_0 } from '../../../check/directories.ts';

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, readdirSync, renameSync, rmSync, statSync, write
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Pacer } from '../../../../src/bytes/work/pacer.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { convert } from '../../../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../../../src/ops/maintenance/defrag.ts';
 import { migrate } from '../../../../src/ops/maintenance/migrate.ts';

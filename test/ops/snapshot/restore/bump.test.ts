@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../../src/bytes/disk/lock.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { hashKV } from '../../../../src/ops/inspect/hashkv.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../../src/ops/snapshot/restore/bump.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { CorruptError } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import { tarOf } from '../../../support/archives.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { restoreText } from '../../../../src/cli/commands/snapshot/restore-printer.ts';
 import { role } from '../../../../src/format/proto/authpb.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import {
   type RestoreOptions,
   type RestoreReport,

@@ -17,7 +17,7 @@ import { CorruptError, ToolError } from '../../../../src/errors.ts';
 import { BoltFile } from '../../../../src/format/bolt/file.ts';
 import type { BoltTransaction } from '../../../../src/format/bolt/transaction.ts';
 import { editBolt } from '../../../../src/format/bolt/tx.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import { newestRevision } from '../../../../src/ops/snapshot/restore/source.ts';
 import { encodeMark } from '../../../../src/store/mvcc/marks.ts';

@@ -15,7 +15,7 @@ import { realDisk } from '../../../../src/bytes/disk/disk.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../../../src/bytes/disk/staging.ts';
 import { verify } from '../../../../src/check/verify.ts';
 import { RefusedError, UsageError } from '../../../../src/errors.ts';
-import { plainContext } from '../../../../src/ops/context.ts';
+import { plainContext } from '../../../../src/input/context.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import type { PageLayout } from '../../../../src/ops/snapshot/restore/database.ts';
 import { assertFree, assertSpace, spaceNeeds } from '../../../../src/ops/snapshot/restore/target.ts';

@@ -6,7 +6,7 @@ import { verify } from '../../src/check/verify.ts';
 import { isFreelistDamage } from '../../src/format/bolt/freelist.ts';
 import { HEADER_SIZE, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
-import { plainContext } from '../../src/ops/context.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { buildDatabase, openBytes, put, sealed } from '../store/database-builder.ts';
 import { readDatabaseRows } from '../support/database-rows.ts';
