@@ -8,6 +8,7 @@ import { hasNonUtf8Text } from '../format/proto/message.ts';
 import { type ConfChange, confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
 import { requestName, requestOf } from '../format/proto/request.ts';
 import { ALARM_ACTION, type InternalRaftRequest } from '../format/proto/rpcpb.ts';
+import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../format/proto/v2-paths.ts';
 import type { V2Request } from '../format/proto/v2pb.ts';
 import { quickPut } from '../format/wal/quick-put.ts';
 import type { WalEvent } from '../format/wal/reader.ts';
@@ -21,10 +22,6 @@ export type ClusterEvent = { index: number } & (
   /** An entry for etcd's tests, which only servers of this version or later may read. */
   | { kind: 'version-test'; version: string }
 );
-
-export const VERSION_PATH = '/0/version';
-/** Matches the v2 path of a member's attributes. As in etcd, the pattern is not anchored. */
-export const ATTRIBUTES_PATH = /\/0\/members\/([0-9A-Fa-f]{1,16})\/attributes/;
 
 export class ClusterLog {
   events: ClusterEvent[] = [];
@@ -125,12 +122,4 @@ function changesAccess(request: InternalRaftRequest): boolean {
   if (alarm) return alarm.action !== ALARM_ACTION.get;
   if (authEnable || authDisable) return true;
   return Boolean(header?.username) && (requestName(request)?.startsWith('auth') ?? false);
-}
-
-/**
- * Returns whether etcd 3.6 and later panic on a v2 request. These versions convert two kinds of v2 request to v3
- * requests, and panic on all others.
- */
-export function isCustomRequest({ method, path }: V2Request): boolean {
-  return method !== 'PUT' || !(path === VERSION_PATH || ATTRIBUTES_PATH.test(path));
 }

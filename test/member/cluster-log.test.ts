@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { confChange } from '../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
+import { isCustomRequest } from '../../src/format/proto/v2-paths.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
-import { ClusterLog, isCustomRequest } from '../../src/member/cluster-log.ts';
+import { ClusterLog } from '../../src/member/cluster-log.ts';
 
 const at = { file: 'log', offset: 0 };
 type Request = Parameters<typeof internalRaftRequest.encode>[0];

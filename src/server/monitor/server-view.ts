@@ -1,5 +1,5 @@
 /** A live, read-only view of a running server for metrics and HTTP endpoints. No property is cached. */
-import { KeyTally } from '../../store/mvcc/key-change.ts';
+import type { KeyTally } from '../../store/mvcc/key-change.ts';
 import type { LeaseCounts } from '../lessor.ts';
 
 /** An alarm that restricts the server's operations. */

@@ -16,8 +16,8 @@ import type {
   DowngradeInfoSetRequest,
 } from '../../format/proto/membershippb.ts';
 import { CONF_CHANGE_TYPE, type ConfChange } from '../../format/proto/raftpb.ts';
+import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../../format/proto/v2-paths.ts';
 import type { V2Request } from '../../format/proto/v2pb.ts';
-import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../../member/cluster-log.ts';
 import type { Backend } from '../backend/backend.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../schema/buckets.ts';
 import { rejected } from './rejected.ts';
