@@ -20,27 +20,23 @@ interface SuspectFile {
 
 /** Throws `backup.crlf` if a CR was inserted before every LF. Reading stops at the first LF without a CR. */
 export async function assertNotCrlf({ path, isUnpacked }: SuspectFile, pacer: Pacer): Promise<void> {
-  const source = openFile(path);
-  try {
-    if (!hasMagic(source)) return;
-    const count = await countCrlf(source, pacer);
-    const size = source.size - count;
-    if (count === 0 || !(hasTrailer(size) || size % PAGE_SIZE_MIN === 0)) return;
-    const isConfirmed = hasTrailer(size) && (await matchesDigestWithoutCr(source, size, pacer));
-    const remove = String.raw`perl -pe 's/\r\n/\n/'`;
-    throw new CorruptError(
-      'backup.crlf',
-      `${path} has a CR before each of its ${count} LF bytes: a terminal (kubectl exec -t, ssh -t) or a text transfer converted it${isConfirmed ? '; without them its SHA-256 matches' : ''}`,
-      {
-        where: { file: path },
-        hint: isUnpacked
-          ? `remove the CR bytes from the extracted file: ${remove} < FILE > NEW`
-          : `remove the CR bytes: ${remove} < ${pathArgument(path)} > NEW`,
-      },
-    );
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  if (!hasMagic(source)) return;
+  const count = await countCrlf(source, pacer);
+  const size = source.size - count;
+  if (count === 0 || !(hasTrailer(size) || size % PAGE_SIZE_MIN === 0)) return;
+  const isConfirmed = hasTrailer(size) && (await matchesDigestWithoutCr(source, size, pacer));
+  const remove = String.raw`perl -pe 's/\r\n/\n/'`;
+  throw new CorruptError(
+    'backup.crlf',
+    `${path} has a CR before each of its ${count} LF bytes: a terminal (kubectl exec -t, ssh -t) or a text transfer converted it${isConfirmed ? '; without them its SHA-256 matches' : ''}`,
+    {
+      where: { file: path },
+      hint: isUnpacked
+        ? `remove the CR bytes from the extracted file: ${remove} < FILE > NEW`
+        : `remove the CR bytes: ${remove} < ${pathArgument(path)} > NEW`,
+    },
+  );
 }
 
 /** Yields the file in chunks that never split a CRLF pair. */
@@ -85,22 +81,18 @@ async function matchesDigestWithoutCr(source: Source, size: number, pacer: Pacer
 
 /** Throws unless the file is a database that reaches its high-water mark. */
 function assertComplete(path: string): void {
-  const source = openFile(path);
-  try {
-    const { highWaterMark, pageSize } = readMetas(source).live;
-    const size = highWaterMark * pageSize;
-    if (source.size >= size) return;
-    throw new CorruptError(
-      'backup.size',
-      `${path} is truncated: ${size - source.size} of the database's ${size} bytes are missing`,
-      {
-        where: { file: path, offset: source.size },
-        hint: `fetch the file again, or check whether keys are lost: etcdkit snapshot verify ${pathArgument(path)}`,
-      },
-    );
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  const { highWaterMark, pageSize } = readMetas(source).live;
+  const size = highWaterMark * pageSize;
+  if (source.size >= size) return;
+  throw new CorruptError(
+    'backup.size',
+    `${path} is truncated: ${size - source.size} of the database's ${size} bytes are missing`,
+    {
+      where: { file: path, offset: source.size },
+      hint: `fetch the file again, or check whether keys are lost: etcdkit snapshot verify ${pathArgument(path)}`,
+    },
+  );
 }
 
 /** Returns an error that names the cause of a failure to read `file`, or `error` if no cause is found. */

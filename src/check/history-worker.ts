@@ -6,15 +6,11 @@ import { HistoryCheck } from './history.ts';
 
 // The result identifies the file that was checked.
 serveJob((path: string): string => {
-  const source = openFile(path);
-  try {
-    const bolt = new BoltFile(source);
-    const bucket = bolt.bucket('key');
-    const history = new HistoryCheck(bolt);
-    const leaves = bucket && bolt.leaves(bucket);
-    for (let leaf = leaves?.next(); leaf; leaf = leaves?.next()) history.leaf(leaf);
-    return source.fingerprint;
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  const bolt = new BoltFile(source);
+  const bucket = bolt.bucket('key');
+  const history = new HistoryCheck(bolt);
+  const leaves = bucket && bolt.leaves(bucket);
+  for (let leaf = leaves?.next(); leaf; leaf = leaves?.next()) history.leaf(leaf);
+  return source.fingerprint;
 });

@@ -63,12 +63,8 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
 function readState(path: string, sink: FindingSink): SchemaState | undefined {
   const report = (): void => {};
   try {
-    const database = openDatabase(path, report);
-    try {
-      return decodeSchema(readSmallRows(database.bolt), { file: path, report });
-    } finally {
-      database.close();
-    }
+    using database = openDatabase(path, report);
+    return decodeSchema(readSmallRows(database.bolt), { file: path, report });
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     const message = `the WAL is checked without its database, which cannot be read: ${error.message}`;

@@ -133,23 +133,18 @@ class Pass {
       content: this.#sink('content'),
       schema: this.#sink('schema'),
     };
-    const database = openDatabase(this.#input.database, splitByLayer(sinks));
-    const digest = this.#layers.has('file') ? startDigest(database) : undefined;
-    try {
-      this.#reportKnown();
-      this.#checkSize(database);
-      const state = await this.#walk(database, sinks, pacer);
-      if (digest) await this.#checkDigest(database, digest.result);
-      if (hasChanged(database)) return 'changed';
-      if (this.#input.memberDir && this.#layers.has('log')) {
-        if ((await this.#checkWal(database, state, pacer)) === 'changed' || hasChanged(database))
-          return 'changed';
-      }
-      return this.#report(database);
-    } finally {
-      digest?.cancel();
-      database.close();
+    using database = openDatabase(this.#input.database, splitByLayer(sinks));
+    using digest = this.#layers.has('file') ? startDigest(database) : undefined;
+    this.#reportKnown();
+    this.#checkSize(database);
+    const state = await this.#walk(database, sinks, pacer);
+    if (digest) await this.#checkDigest(database, digest.result);
+    if (hasChanged(database)) return 'changed';
+    if (this.#input.memberDir && this.#layers.has('log')) {
+      if ((await this.#checkWal(database, state, pacer)) === 'changed' || hasChanged(database))
+        return 'changed';
     }
+    return this.#report(database);
   }
 
   /** Reports the findings from unpacking in the first requested layer, since they may affect any layer. */

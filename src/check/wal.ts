@@ -242,18 +242,14 @@ function readSnaps({ input, sink, bytes }: WalCheckOptions): {
 }
 
 function readSnap(path: string): { snapshot: Snapshot; store: DecodedV2Store } {
-  const source = openFile(path);
-  try {
-    const snapshot = readSnapFile(source);
-    if (!isCanonical(envelope, readAt(source, 0, source.size))) {
-      throw new CorruptError('snap.malformed', 'the envelope around the snapshot is not as etcd writes it', {
-        where: { file: path, offset: 0 },
-      });
-    }
-    return { snapshot, store: decodeV2Store(snapshot.data ?? new Uint8Array(), { file: path }) };
-  } finally {
-    source.close();
+  using source = openFile(path);
+  const snapshot = readSnapFile(source);
+  if (!isCanonical(envelope, readAt(source, 0, source.size))) {
+    throw new CorruptError('snap.malformed', 'the envelope around the snapshot is not as etcd writes it', {
+      where: { file: path, offset: 0 },
+    });
   }
+  return { snapshot, store: decodeV2Store(snapshot.data ?? new Uint8Array(), { file: path }) };
 }
 
 function reportOther(name: string, path: string, sink: FindingSink): void {

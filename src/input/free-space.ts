@@ -14,15 +14,11 @@ const RATIO_MAX = 1032;
 
 /** Returns a lower bound for the uncompressed size of a gzip file, or 0 for other files. */
 export function sizeAtLeast(path: string): number {
-  const source = new FileSource(path);
-  try {
-    if (source.size < SIZE_FIELD || containerOfStart(readAt(source, 0, SIZE_FIELD)) !== 'gzip') return 0;
-    const end = readAt(source, source.size - SIZE_FIELD, SIZE_FIELD);
-    const size = new DataView(end.buffer).getUint32(0, true);
-    return size > RATIO_MAX * source.size ? 0 : size;
-  } finally {
-    source.close();
-  }
+  using source = new FileSource(path);
+  if (source.size < SIZE_FIELD || containerOfStart(readAt(source, 0, SIZE_FIELD)) !== 'gzip') return 0;
+  const end = readAt(source, source.size - SIZE_FIELD, SIZE_FIELD);
+  const size = new DataView(end.buffer).getUint32(0, true);
+  return size > RATIO_MAX * source.size ? 0 : size;
 }
 
 /** Throws `io.no-space` if the temporary directory has less than `neededBytes` free. */

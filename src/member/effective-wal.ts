@@ -4,6 +4,7 @@
  * One pass builds a sparse index, after which any range of entries can be read in either direction.
  * Source: etcd v3.6 server/storage/wal/wal.go.
  */
+import { closing } from '../bytes/closing.ts';
 import { prefixOf } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
@@ -277,26 +278,22 @@ function termIn(runs: readonly Run[], index: number): number | undefined {
 
 /** Reads the entries of a run. `window` holds the whole run, so the data of all entries stays valid. */
 function readRun(segment: Segment, run: Run, window: Uint8Array): WalEntry[] {
-  const source = prefixOf(segment.open(), run.end);
-  try {
-    const reader = new SegmentReader(source, { offset: run.start, window, isCrcSkipped: true });
-    const entries: WalEntry[] = [];
-    while (run.firstIndex + entries.length <= run.lastIndex) {
-      const record = reader.next();
-      if (!record) throw changedWhileRead({ source });
-      if (record.type !== RECORD_TYPE.entry) continue;
-      const at = { file: run.file, offset: record.offset };
-      const {
-        index,
-        term,
-        type,
-        data = NO_DATA,
-      } = quickEntry(record.data) ?? entryMessage.decode(record.data, at);
-      if (index !== run.firstIndex + entries.length) throw changedWhileRead({ source });
-      entries.push({ index, term, type, data, at });
-    }
-    return entries;
-  } finally {
-    source.close();
+  using source = closing(prefixOf(segment.open(), run.end));
+  const reader = new SegmentReader(source, { offset: run.start, window, isCrcSkipped: true });
+  const entries: WalEntry[] = [];
+  while (run.firstIndex + entries.length <= run.lastIndex) {
+    const record = reader.next();
+    if (!record) throw changedWhileRead({ source });
+    if (record.type !== RECORD_TYPE.entry) continue;
+    const at = { file: run.file, offset: record.offset };
+    const {
+      index,
+      term,
+      type,
+      data = NO_DATA,
+    } = quickEntry(record.data) ?? entryMessage.decode(record.data, at);
+    if (index !== run.firstIndex + entries.length) throw changedWhileRead({ source });
+    entries.push({ index, term, type, data, at });
   }
+  return entries;
 }

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
-import { openFile, type Source } from '../bytes/disk/source.ts';
+import { openFile } from '../bytes/disk/source.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { hasMagic } from '../format/bolt/meta.ts';
@@ -78,14 +78,11 @@ export function isMemberPart(path: string): boolean {
 export function isBackup(path: string): boolean {
   if (!isFile(path)) return false;
   if (/\.db\.(?:gz|zip)$/.test(path)) return true;
-  let source: Source | undefined;
   try {
-    source = openFile(path);
+    using source = openFile(path);
     return hasMagic(source);
   } catch (error) {
     if (error instanceof ToolError) return false;
     throw error;
-  } finally {
-    source?.close();
   }
 }

@@ -96,14 +96,12 @@ const receivedName = ({ index }: SnapPoint): string => `${index.toString(16).pad
 
 /** Returns whether a snapshot decodes. etcd skips damaged ones. */
 function isReadable(path: string): boolean {
-  const source = openFile(path);
+  using source = openFile(path);
   try {
     readSnapFile(source);
     return true;
   } catch (error) {
     if (error instanceof CorruptError) return false;
     throw error;
-  } finally {
-    source.close();
   }
 }

@@ -40,12 +40,8 @@ export interface MemberWal {
 
 /** Reads the small buckets. Throws `CorruptError` for the first row that does not decode. */
 export function readDatabaseSchema(path: string): SchemaState {
-  const stored = openStoredRows(path);
-  try {
-    return decodeSchema(stored.schemaRows(), { file: path });
-  } finally {
-    stored.close();
-  }
+  using stored = openStoredRows(path);
+  return decodeSchema(stored.schemaRows(), { file: path });
 }
 
 /** Reads the small buckets of an open database. Rows that do not decode are passed to `report`. */

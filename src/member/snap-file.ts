@@ -50,12 +50,8 @@ export async function saveSnapFile(
   // A server removes files that begin with `tmp` at startup.
   const temporary = join(dirname(path), `tmp-${snapshot.index}`);
   if (existsSync(temporary)) disk.remove(temporary);
-  const staged = stageFile(disk, path, { mode: SNAP_MODE, temporary });
-  try {
-    staged.write(snapBytes(snapshot, zeros), 0);
-    await disk.startSync(staged.fd);
-    staged.commit();
-  } finally {
-    staged.discard();
-  }
+  using staged = stageFile(disk, path, { mode: SNAP_MODE, temporary });
+  staged.write(snapBytes(snapshot, zeros), 0);
+  await disk.startSync(staged.fd);
+  staged.commit();
 }

@@ -16,15 +16,13 @@ export function readSnaps(paths: readonly string[], log: WarningLog): Snap[] {
   const snaps: Snap[] = [];
   for (const path of paths) {
     const name = path.slice(path.lastIndexOf('/') + 1);
-    const source = openFile(path);
+    using source = openFile(path);
     try {
       const { data = new Uint8Array(), metadata } = readSnapFile(source);
       snaps.push({ ...metadata, name, store: readStore(data, path) });
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       log.warn({ path, error: error.message }, 'a .snap file does not decode; servers skip it');
-    } finally {
-      source.close();
     }
   }
   return snaps;

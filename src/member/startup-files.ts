@@ -88,27 +88,23 @@ export async function readMemberFiles(paths: MemberPaths, pacer: Pacer): Promise
 
 /** Reads and validates the database's metadata. */
 function readSchema(path: string): SchemaState {
-  const stored = openStoredRows(path);
-  try {
-    const schema = decodeSchema(stored.schemaRows(), { file: path });
-    // Reject a database that has lost its `key` bucket. The backend would create an empty one and hide the data loss.
-    if (schema.consistentIndex !== undefined && !stored.hasBucket('key')) {
-      throw new CorruptError('schema.bucket', `${path} has applied entries, but holds no bucket "key"`, {
-        where: { file: path },
-      });
-    }
-    const keys = stored.view.scan('key')[Symbol.iterator]();
-    if (schema.consistentIndex === undefined && keys.next().done !== true) {
-      throw new CorruptError(
-        'schema.meta',
-        `${path} holds keys but no consistent index, so the whole WAL would be applied again`,
-        { where: { file: path, field: 'bucket meta' } },
-      );
-    }
-    return schema;
-  } finally {
-    stored.close();
+  using stored = openStoredRows(path);
+  const schema = decodeSchema(stored.schemaRows(), { file: path });
+  // Reject a database that has lost its `key` bucket. The backend would create an empty one and hide the data loss.
+  if (schema.consistentIndex !== undefined && !stored.hasBucket('key')) {
+    throw new CorruptError('schema.bucket', `${path} has applied entries, but holds no bucket "key"`, {
+      where: { file: path },
+    });
   }
+  const keys = stored.view.scan('key')[Symbol.iterator]();
+  if (schema.consistentIndex === undefined && keys.next().done !== true) {
+    throw new CorruptError(
+      'schema.meta',
+      `${path} holds keys but no consistent index, so the whole WAL would be applied again`,
+      { where: { file: path, field: 'bucket meta' } },
+    );
+  }
+  return schema;
 }
 
 /** Reads the raft snapshots, newest first, and separates out the unreadable ones. */
@@ -120,13 +116,9 @@ function readSnaps(
   const brokenSnaps: BrokenSnap[] = [];
   for (const name of names.filter((one) => parseSnapName(one)).reverse()) {
     try {
-      const source = openFile(join(snapDir, name));
-      try {
-        const { index, term, confState } = readSnapFile(source).metadata;
-        snaps.push({ index, term, memberIds: [...confState.voters, ...confState.learners] });
-      } finally {
-        source.close();
-      }
+      using source = openFile(join(snapDir, name));
+      const { index, term, confState } = readSnapFile(source).metadata;
+      snaps.push({ index, term, memberIds: [...confState.voters, ...confState.learners] });
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       brokenSnaps.push({ name, error });

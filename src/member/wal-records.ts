@@ -2,6 +2,7 @@
  * Detects WAL records that decode, but that etcd never writes at their position. A record's checksum covers only its
  * data, so it protects neither the record type nor the first record of a segment, which has no data.
  */
+import { closing } from '../bytes/closing.ts';
 import { readAt } from '../bytes/disk/source.ts';
 import type { FindingSink } from '../errors.ts';
 import { REST } from '../format/proto/message.ts';
@@ -14,26 +15,22 @@ const FIRST_RECORD_WINDOW = 4096;
 
 /** Checks that a segment begins with a CRC record. No checksum covers that record, so its bytes are compared. */
 export function checkBeginning(segment: Segment, sink: FindingSink): void {
-  const source = segment.open();
-  try {
-    const first = new SegmentReader(source, { windowBytes: FIRST_RECORD_WINDOW }).next();
-    // A CRC mismatch is not skipped like other faults. When the segment is read on its own, a mismatch means that the
-    // first record is not a CRC record, which the check of the CRC chain may miss.
-    if (!first || (first.fault && first.fault.code !== 'wal.record.crc')) return;
-    const expected = recordMessage.encode({ type: RECORD_TYPE.crc, crc: first.crc }, { zeros: 'write' });
-    const length = Math.min(expected.length, first.size - FRAME_WORD_SIZE);
-    const isWhole = Buffer.compare(readAt(source, first.offset + FRAME_WORD_SIZE, length), expected) === 0;
-    if (first.type === RECORD_TYPE.crc && first.data.length === 0 && isWhole) return;
-    const where = { file: segment.path, offset: first.offset };
-    sink({
-      code: 'wal.record.type',
-      severity: 'lossy',
-      where,
-      message: 'the segment does not begin with the CRC record that etcd writes there',
-    });
-  } finally {
-    source.close();
-  }
+  using source = closing(segment.open());
+  const first = new SegmentReader(source, { windowBytes: FIRST_RECORD_WINDOW }).next();
+  // A CRC mismatch is not skipped like other faults. When the segment is read on its own, a mismatch means that the
+  // first record is not a CRC record, which the check of the CRC chain may miss.
+  if (!first || (first.fault && first.fault.code !== 'wal.record.crc')) return;
+  const expected = recordMessage.encode({ type: RECORD_TYPE.crc, crc: first.crc }, { zeros: 'write' });
+  const length = Math.min(expected.length, first.size - FRAME_WORD_SIZE);
+  const isWhole = Buffer.compare(readAt(source, first.offset + FRAME_WORD_SIZE, length), expected) === 0;
+  if (first.type === RECORD_TYPE.crc && first.data.length === 0 && isWhole) return;
+  const where = { file: segment.path, offset: first.offset };
+  sink({
+    code: 'wal.record.type',
+    severity: 'lossy',
+    where,
+    message: 'the segment does not begin with the CRC record that etcd writes there',
+  });
 }
 
 /** Returns a message if the type of a record appears to be corrupted. No checksum covers the type field. */

@@ -160,27 +160,19 @@ async function damageAndFind(path: string, directory: string, context: Context):
 }
 
 function byteAt(path: string, offset: number): number {
-  const database = openDatabase(path);
-  try {
-    const byte = new Uint8Array(1);
-    database.source.readInto(offset, byte);
-    return byte[0]!;
-  } finally {
-    database.close();
-  }
+  using database = openDatabase(path);
+  const byte = new Uint8Array(1);
+  database.source.readInto(offset, byte);
+  return byte[0]!;
 }
 
 /** Returns the file offset of the last byte of a main revision. */
 function offsetOfRevision(path: string): number {
-  const database = openDatabase(path);
-  try {
-    const { bolt } = database;
-    const bucket = bolt.bucket('key');
-    const leaf = bucket && bolt.leaves(bucket).next();
-    if (!leaf || leaf.count === 0)
-      throw new ToolError('schema.bucket', `${path} holds no keys to rehearse with`);
-    return leaf.fileOffset(leaf.keyStart(leaf.count >> 1) + 7);
-  } finally {
-    database.close();
-  }
+  using database = openDatabase(path);
+  const { bolt } = database;
+  const bucket = bolt.bucket('key');
+  const leaf = bucket && bolt.leaves(bucket).next();
+  if (!leaf || leaf.count === 0)
+    throw new ToolError('schema.bucket', `${path} holds no keys to rehearse with`);
+  return leaf.fileOffset(leaf.keyStart(leaf.count >> 1) + 7);
 }

@@ -49,19 +49,15 @@ export class OutputFile {
   async write<T>(fill: (staged: StagedFile) => T | Promise<T>): Promise<T> {
     const form = formOf(this.#name);
     const path = form === 'stdout' ? join(tmpdir(), 'etcdkit-stdout') : this.#name;
-    const staged = stageFile(this.#context.disk, path, {
+    using staged = stageFile(this.#context.disk, path, {
       mode: form === 'plain' ? this.#mode : PRIVATE_MODE,
     });
-    try {
-      const result = await fill(staged);
-      staged.seal();
-      if (form !== 'plain') await this.#send(staged.temporary);
-      else if (this.#canReplace) staged.commit();
-      else staged.commitNew();
-      return result;
-    } finally {
-      staged.discard();
-    }
+    const result = await fill(staged);
+    staged.seal();
+    if (form !== 'plain') await this.#send(staged.temporary);
+    else if (this.#canReplace) staged.commit();
+    else staged.commitNew();
+    return result;
   }
 
   writeText(text: string): Promise<void> {
@@ -70,18 +66,14 @@ export class OutputFile {
 
   async #send(path: string): Promise<void> {
     const { signal, progress, stdout } = this.#context;
-    const source = new FileSource(path);
-    try {
-      const isStdout = formOf(this.#name) === 'stdout';
-      const chunks = extentChunks(source, {
-        signal,
-        progress: progress?.(isStdout ? 'sending' : 'compressing'),
-      });
-      if (isStdout) for await (const chunk of chunks) stdout!(chunk);
-      else await this.#compress(chunks, source.size);
-    } finally {
-      source.close();
-    }
+    using source = new FileSource(path);
+    const isStdout = formOf(this.#name) === 'stdout';
+    const chunks = extentChunks(source, {
+      signal,
+      progress: progress?.(isStdout ? 'sending' : 'compressing'),
+    });
+    if (isStdout) for await (const chunk of chunks) stdout!(chunk);
+    else await this.#compress(chunks, source.size);
   }
 
   /** Writes the gzip file, and commits it once the archive reader has returned the same content. */

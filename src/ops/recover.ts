@@ -180,15 +180,11 @@ async function writeBackup(
     boltOutput(outputTo(staged.file)),
     pacer,
   );
-  const digest = startSha256({ path: staged.temporary, length: written.sizeBytes });
-  try {
-    await whileSyncing(staged.file, () => assertBackupUndamaged(staged.temporary, context, written));
-    const sha256 = await digest.result;
-    writeTrailer(staged.file, sha256, written.sizeBytes);
-    return { path: staged.path, sizeBytes: written.sizeBytes + sha256.length, sha256 };
-  } finally {
-    digest.cancel();
-  }
+  using digest = startSha256({ path: staged.temporary, length: written.sizeBytes });
+  await whileSyncing(staged.file, () => assertBackupUndamaged(staged.temporary, context, written));
+  const sha256 = await digest.result;
+  writeTrailer(staged.file, sha256, written.sizeBytes);
+  return { path: staged.path, sizeBytes: written.sizeBytes + sha256.length, sha256 };
 }
 
 function writeLost(losses: readonly Loss[], keys: Iterable<AffectedKey>, staged: StagedFile): void {

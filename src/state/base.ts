@@ -3,6 +3,7 @@
  * undamaged and agrees with the WAL. Nothing is written.
  */
 import { join } from 'node:path';
+import { closing } from '../bytes/closing.ts';
 import { isThere, listNames } from '../bytes/disk/directory.ts';
 import type { Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
@@ -36,7 +37,7 @@ import { decodeSchema, type SchemaState, schemaVersionOf } from '../store/schema
 /** The candidates, in the order in which they are tried. A received database is a `.snap.db` file from the leader. */
 export type BaseKind = 'database' | 'older meta page' | 'received database' | 'empty database';
 
-export interface Base {
+export interface Base extends Disposable {
   kind: BaseKind;
   database: Database<Source>;
   schema: SchemaState;
@@ -88,7 +89,7 @@ export async function openBase(input: InputPaths, options: BaseOptions): Promise
         `the WAL before entry ${wal.firstIndex} is damaged, but not needed: ${olderDamage.message}`,
       );
     if (loss) choice.warnings.push(loss);
-    return { ...choice, ...handle, wal, loss };
+    return closing({ ...choice, ...handle, wal, loss });
   } catch (error) {
     try {
       // If another process changed the files, report the change instead, since it may have caused the error.

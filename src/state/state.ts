@@ -149,7 +149,7 @@ export async function readOpenedState<T>(
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
   const base = files.walDir !== undefined && !isLive ? await tryBase(input, findings) : undefined;
-  const opened = base ?? withoutWal(copy ?? openDatabase(files.database));
+  using opened = base ?? withoutWal(copy ?? openDatabase(files.database));
   const { database } = opened;
   try {
     const state = await openState(
@@ -169,8 +169,6 @@ export async function readOpenedState<T>(
     damage.forEach(findings.add);
     findings.release(report);
     throw findings.first ? inDamaged(error, path) : advised(error, path);
-  } finally {
-    opened.close();
   }
 }
 
@@ -189,8 +187,12 @@ async function tryBase(input: OpenedInput, damage: Damage): Promise<Base | undef
   }
 }
 
-function withoutWal(database: Database): Pick<Base, 'database' | 'assertUnchanged' | 'close'> {
-  return { database, assertUnchanged: () => assertUnchanged(database), close: () => database.close() };
+function withoutWal(database: Database): Pick<Base, 'database' | 'assertUnchanged'> & Disposable {
+  return {
+    database,
+    assertUnchanged: () => assertUnchanged(database),
+    [Symbol.dispose]: () => database.close(),
+  };
 }
 
 /** Error codes for data that was not found. If the file is damaged, such an error may be caused by the damage. */

@@ -1,5 +1,6 @@
 /** Opens a database or a backup for reading. The file is never written or locked. */
 import { fstatSync } from 'node:fs';
+import { closing } from '../bytes/closing.ts';
 import { FileSource, readAt, type Source } from '../bytes/disk/source.ts';
 import { startSha256, type PendingDigest } from '../bytes/hash/sha256.ts';
 import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
@@ -7,7 +8,7 @@ import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { readMetas } from '../format/bolt/meta.ts';
 
-export interface Database<S extends Source = FileSource> {
+export interface Database<S extends Source = FileSource> extends Disposable {
   path: string;
   source: S;
   bolt: BoltFile;
@@ -44,14 +45,14 @@ export function databaseIn<S extends Source>(source: S, path: string, open: () =
     // A truncated file has lost its trailer, even if its size fits one.
     const isSealed = hasTrailer(source.size) && source.size >= bolt.sizeBytes;
     const contentSize = source.size - (isSealed ? TRAILER_SIZE : 0);
-    return {
+    return closing({
       path,
       source,
       bolt,
       contentSize,
       trailer: isSealed ? readAt(source, contentSize, TRAILER_SIZE) : undefined,
       close: () => source.close(),
-    };
+    });
   } catch (error) {
     source.close();
     throw error;

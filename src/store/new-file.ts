@@ -66,14 +66,10 @@ export function boltTarget(
 /** Writes the SHA-256 of a backup at `position`. Throws unless it reads back. */
 export function writeTrailer({ disk, fd, path }: NewFile, sha256: Uint8Array, position: number): void {
   disk.write(fd, sha256, position);
-  const source = openFile(path);
-  try {
-    const isWhole = source.size >= position + sha256.length;
-    if (!isWhole || compareBytes(readAt(source, position, sha256.length), sha256) !== 0)
-      throw readBackMismatch(path);
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  const isWhole = source.size >= position + sha256.length;
+  if (!isWhole || compareBytes(readAt(source, position, sha256.length), sha256) !== 0)
+    throw readBackMismatch(path);
 }
 
 /** Creates a file, runs `fill` and closes it. The caller removes the file on failure. */
@@ -184,20 +180,16 @@ export async function whileSyncing(
 
 /** Throws unless every edited row has its new value and every removed row is absent. */
 export function verifyWrittenEdits({ path }: NewFile, edits: Edits): void {
-  const source = openFile(path);
-  try {
-    const bolt = new BoltFile(source);
-    for (const [label, { rows }] of edits) {
-      const bucket = bolt.bucket(label);
-      for (const [name, value] of rows ?? []) {
-        const found = bucket && bolt.get(bucket, Buffer.from(name, 'latin1'));
-        const isRight =
-          value === undefined || found === undefined ? value === found : compareBytes(value, found) === 0;
-        if (!isRight) throw readBackMismatch(source.name);
-      }
+  using source = openFile(path);
+  const bolt = new BoltFile(source);
+  for (const [label, { rows }] of edits) {
+    const bucket = bolt.bucket(label);
+    for (const [name, value] of rows ?? []) {
+      const found = bucket && bolt.get(bucket, Buffer.from(name, 'latin1'));
+      const isRight =
+        value === undefined || found === undefined ? value === found : compareBytes(value, found) === 0;
+      if (!isRight) throw readBackMismatch(source.name);
     }
-  } finally {
-    source.close();
   }
 }
 

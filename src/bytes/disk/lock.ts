@@ -15,7 +15,7 @@ const SILENT_MS = 1000;
 /** Exit status of flock(1) if another process holds the lock. */
 const FLOCK_CONFLICT = 1;
 
-export interface Lock {
+export interface Lock extends Disposable {
   release(): void;
 }
 
@@ -45,12 +45,12 @@ export async function lockExclusive(path: string, options: LockOptions): Promise
   try {
     for (;;) {
       const attempt = spawnSync('flock', ['-n', '-x', '3'], { stdio: ['ignore', 'ignore', 'ignore', fd] });
-      if (attempt.status === 0) return { release };
+      if (attempt.status === 0) return { release, [Symbol.dispose]: release };
       // Ctrl-C can kill flock(1) before this process handles the signal. Do not treat that as a missing flock(1).
       const isInterrupted = attempt.signal !== null;
       if (attempt.error || (attempt.status !== FLOCK_CONFLICT && !isInterrupted)) {
         if (isLockedByOther(path)) break;
-        if (options.noLock) return { release };
+        if (options.noLock) return { release, [Symbol.dispose]: release };
         throw new RefusedError('lock.unavailable', `cannot lock ${path}: this host has no flock(1)`, {
           where: { file: path },
           hint: 'make sure that no etcd runs on it, then add --no-lock',

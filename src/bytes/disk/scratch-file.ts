@@ -64,4 +64,8 @@ export class ScratchFile {
   close(): void {
     this.#disk.close(this.#fd);
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

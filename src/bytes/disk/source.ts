@@ -121,6 +121,10 @@ export class FileSource implements Source {
     this.#ahead?.stop();
     closeSync(this.fd);
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
 /** A source backed by a buffer. */

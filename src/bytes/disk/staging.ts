@@ -279,6 +279,10 @@ class StagedFile implements Staged {
     this.#lock?.release();
     this.#lock = undefined;
   }
+
+  [Symbol.dispose](): void {
+    this.discard();
+  }
 }
 
 class StagedDirectory implements Staged {
@@ -347,6 +351,10 @@ class StagedDirectory implements Staged {
 
   discard(): void {
     ignoreErrors(() => removeTree(this.#disk, this.temporary));
+  }
+
+  [Symbol.dispose](): void {
+    this.discard();
   }
 }
 

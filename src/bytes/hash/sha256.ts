@@ -21,20 +21,16 @@ export type PendingDigest = PendingJob<Uint8Array>;
 
 /** Returns the SHA-256, using constant memory. Without a pacer it never yields. Throws an `io.` error. */
 export async function hashFile({ path, length }: DigestRequest, pacer?: Pacer): Promise<Uint8Array> {
-  const source = openFile(path);
-  try {
-    const hash = createHash('sha256');
-    const chunk = new Uint8Array(Math.min(CHUNK_SIZE, length));
-    for (let offset = 0; offset < length; offset += chunk.length) {
-      if (pacer?.isDue()) await pacer.yieldIfDue();
-      const part = chunk.subarray(0, Math.min(chunk.length, length - offset));
-      source.readInto(offset, part);
-      hash.update(part);
-    }
-    return hash.digest();
-  } finally {
-    source.close();
+  using source = openFile(path);
+  const hash = createHash('sha256');
+  const chunk = new Uint8Array(Math.min(CHUNK_SIZE, length));
+  for (let offset = 0; offset < length; offset += chunk.length) {
+    if (pacer?.isDue()) await pacer.yieldIfDue();
+    const part = chunk.subarray(0, Math.min(chunk.length, length - offset));
+    source.readInto(offset, part);
+    hash.update(part);
   }
+  return hash.digest();
 }
 
 const startWorker = (): Worker => spawnWorker(new URL('./sha256-worker.js', import.meta.url));
@@ -72,5 +68,6 @@ export function startSha256(request: DigestRequest): PendingDigest {
   const result = hashFile(request, new Pacer({ signal: controller.signal }));
   // Avoids an unhandled rejection when no caller awaits the promise.
   result.catch(() => {});
-  return { result, cancel: () => controller.abort() };
+  const cancel = (): void => controller.abort();
+  return { result, cancel, [Symbol.dispose]: cancel };
 }

@@ -10,7 +10,7 @@ import { CorruptError, type ErrorCode, ToolError, type Where } from '../../error
 const WORKER_MIN_BYTES = 32_000_000;
 
 /** A job that is running. */
-export interface PendingJob<Result> {
+export interface PendingJob<Result> extends Disposable {
   result: Promise<Result>;
   /** Stops the job. `result` may then never settle. */
   cancel(): void;
@@ -62,7 +62,8 @@ export function startJob<Result>(worker: Worker, request: unknown): PendingJob<R
   });
   // Avoids an unhandled rejection when no caller awaits the promise.
   result.catch(() => {});
-  return { result, cancel: () => void worker.terminate().catch(() => {}) };
+  const cancel = (): void => void worker.terminate().catch(() => {});
+  return { result, cancel, [Symbol.dispose]: cancel };
 }
 
 /** Answers the request of {@link startJob} in a worker. */

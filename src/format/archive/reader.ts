@@ -104,13 +104,9 @@ async function* heldZipParts(
   archive: Archive,
   options: ReadPartsOptions,
 ): AsyncGenerator<Part> {
-  const file = new ScratchFile(options.disk ?? realDisk());
-  try {
-    for (let chunk = await input.some(); chunk; chunk = await input.some()) file.append(chunk);
-    yield* zipParts(file, archive, options);
-  } finally {
-    file.close();
-  }
+  using file = new ScratchFile(options.disk ?? realDisk());
+  for (let chunk = await input.some(); chunk; chunk = await input.some()) file.append(chunk);
+  yield* zipParts(file, archive, options);
 }
 
 async function* gzipParts(

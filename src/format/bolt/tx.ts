@@ -49,14 +49,10 @@ export async function editBolt(
   edit: (tx: BoltTransaction) => void,
   options: EditOptions = {},
 ): Promise<Meta> {
-  const editor = await BoltEditor.open(disk, path, options);
-  try {
-    const tx = editor.begin();
-    edit(tx);
-    return tx.commit();
-  } finally {
-    editor.close();
-  }
+  using editor = await BoltEditor.open(disk, path, options);
+  const tx = editor.begin();
+  edit(tx);
+  return tx.commit();
 }
 
 /** A committed state whose pages are protected from reuse. */
@@ -339,6 +335,10 @@ export class BoltEditor {
     this.#transaction?.discard();
     this.#source.close();
     this.#disk.close(this.#fd);
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { closing } from '../../bytes/closing.ts';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import { openFile, type Source } from '../../bytes/disk/source.ts';
 import { CorruptError, type ErrorCode, type FindingSink, type Where } from '../../errors.ts';
@@ -149,12 +150,8 @@ export class WalReader {
 
   *#open(segment: Segment): Generator<WalEvent, void> {
     this.#path = segment.path;
-    const source = segment.open();
-    try {
-      this.#crc = yield* this.#segment(source, this.#crc, segment === this.#segments.at(-1));
-    } finally {
-      source.close();
-    }
+    using source = closing(segment.open());
+    this.#crc = yield* this.#segment(source, this.#crc, segment === this.#segments.at(-1));
   }
 
   /** Returns the committed snapshot records, from which a server may start. */

@@ -219,23 +219,19 @@ async function* readPart(
   pacer: Pacer,
   tally: { done: number; total: number },
 ): AsyncGenerator<Uint8Array, void> {
-  const source = openFile(path);
-  try {
-    if (source.size !== sizeBytes) throw changed(path);
-    const hash = createHash('sha256');
-    for (let at = 0; at < sizeBytes; at += CHUNK_SIZE) {
-      // Each chunk needs its own buffer, because streams keep references to their input.
-      const chunk = Buffer.allocUnsafeSlow(Math.min(CHUNK_SIZE, sizeBytes - at));
-      source.readInto(at, chunk);
-      hash.update(chunk);
-      tally.done += chunk.length;
-      yield chunk;
-      if (pacer.isDue()) await pacer.yieldIfDue(tally.done, tally.total);
-    }
-    if (hash.digest('hex') !== sha256) throw changed(path);
-  } finally {
-    source.close();
+  using source = openFile(path);
+  if (source.size !== sizeBytes) throw changed(path);
+  const hash = createHash('sha256');
+  for (let at = 0; at < sizeBytes; at += CHUNK_SIZE) {
+    // Each chunk needs its own buffer, because streams keep references to their input.
+    const chunk = Buffer.allocUnsafeSlow(Math.min(CHUNK_SIZE, sizeBytes - at));
+    source.readInto(at, chunk);
+    hash.update(chunk);
+    tally.done += chunk.length;
+    yield chunk;
+    if (pacer.isDue()) await pacer.yieldIfDue(tally.done, tally.total);
   }
+  if (hash.digest('hex') !== sha256) throw changed(path);
 }
 
 function changed(path: string): ToolError {

@@ -163,21 +163,17 @@ async function copyStart(
   sizeBytes: number | undefined,
   { disk, signal }: Context,
 ): Promise<number> {
-  const source = openFile(from);
+  using source = openFile(from);
+  const size = sizeBytes ?? source.size;
+  const fd = disk.create(to, FILE_MODE);
   try {
-    const size = sizeBytes ?? source.size;
-    const fd = disk.create(to, FILE_MODE);
-    try {
-      let at = 0;
-      for await (const chunk of extentChunks(source, { to: size, signal })) {
-        disk.write(fd, chunk, at);
-        at += chunk.length;
-      }
-    } finally {
-      disk.close(fd);
+    let at = 0;
+    for await (const chunk of extentChunks(source, { to: size, signal })) {
+      disk.write(fd, chunk, at);
+      at += chunk.length;
     }
-    return Math.max(0, source.size - size);
   } finally {
-    source.close();
+    disk.close(fd);
   }
+  return Math.max(0, source.size - size);
 }

@@ -33,13 +33,8 @@ export function verifyAgainstCluster(
 function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promise<ClusterMatch> {
   const { signal, disk } = input.context;
   return readOpenedState(input, { report: () => {} }, async (state) => {
-    const directory = await KeyDirectory.read(state.rows, { disk, pacer: new Pacer({ signal }) });
-    let sample: KeyValue[];
-    try {
-      sample = sampleOf(directory, state);
-    } finally {
-      directory.close();
-    }
+    using directory = await KeyDirectory.read(state.rows, { disk, pacer: new Pacer({ signal }) });
+    const sample = sampleOf(directory, state);
     return await withClient(server, signal, async (client) => {
       const { revision } = await readKeys(client, [sample[0]?.key ?? Uint8Array.of(0)]);
       const keys = sample.map(({ key }) => key);

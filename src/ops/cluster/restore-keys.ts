@@ -81,15 +81,11 @@ export async function restoreKeys(
   return await readState(path, { walDir, revision, until, report }, context, async (state) => {
     const pacer = new Pacer({ signal });
     await state.assertDigest();
-    const directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
-    try {
-      assertUndamaged(state.firstDamage(), path);
-      return await withClient(options.server, signal, (client) =>
-        run({ state, directory, client, options }, context),
-      );
-    } finally {
-      directory.close();
-    }
+    using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
+    assertUndamaged(state.firstDamage(), path);
+    return await withClient(options.server, signal, (client) =>
+      run({ state, directory, client, options }, context),
+    );
   });
 }
 
@@ -138,30 +134,22 @@ async function run(job: Job, context: Context): Promise<RestoreKeysReport> {
     guard: options.guard,
     previewRevision: options.previewRevision ?? clusterRevision,
   };
-  const record = new RestoreRecord(options.record, header, context.disk);
-  try {
-    const plan = await makePlan(job, client, { ...options, clusterRevision });
-    const { preview } = plan;
-    options.onPreview?.(preview);
-    const report = { preview, writtenCount: 0, revision: 0, equalCount: 0, changedCount: 0, missed: [] };
-    if (options.isDryRun) return report;
-    if (preview.leasedCount > 0 && options.leases === undefined) {
-      throw new UsageError(
-        'usage',
-        `nothing was written: ${plural(preview.leasedCount, 'key')} had a lease`,
-        {
-          hint: 'pass --leases recreate to let them expire again, or --leases drop to keep them forever',
-        },
-      );
-    }
-    const running: Run = { ...job, plan, record, report, writes: plan.actions.map(() => undefined) };
-    if (plan.actions.some(isWrite)) await writeAll(running, context);
-    await readBack(running);
-    if (report.missed.length === 0) record.finish();
-    return report;
-  } finally {
-    record.close();
+  using record = new RestoreRecord(options.record, header, context.disk);
+  const plan = await makePlan(job, client, { ...options, clusterRevision });
+  const { preview } = plan;
+  options.onPreview?.(preview);
+  const report = { preview, writtenCount: 0, revision: 0, equalCount: 0, changedCount: 0, missed: [] };
+  if (options.isDryRun) return report;
+  if (preview.leasedCount > 0 && options.leases === undefined) {
+    throw new UsageError('usage', `nothing was written: ${plural(preview.leasedCount, 'key')} had a lease`, {
+      hint: 'pass --leases recreate to let them expire again, or --leases drop to keep them forever',
+    });
   }
+  const running: Run = { ...job, plan, record, report, writes: plan.actions.map(() => undefined) };
+  if (plan.actions.some(isWrite)) await writeAll(running, context);
+  await readBack(running);
+  if (report.missed.length === 0) record.finish();
+  return report;
 }
 
 async function writeAll(running: Run, { progress }: Context): Promise<void> {

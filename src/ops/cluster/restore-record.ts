@@ -81,6 +81,10 @@ export class RestoreRecord {
     if (this.#fd !== undefined) this.#disk.close(this.#fd);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #remember(line: RecordLine | RecordHeader): void {
     const idOf = (hex: string): bigint => BigInt.asIntN(64, BigInt(`0x${hex}`));
     if ('lease' in line) this.leases.set(idOf(line.lease), idOf(line.replacedBy));

@@ -125,16 +125,12 @@ async function divergenceOf(
   open: OpenMember,
   context: Context,
 ): Promise<Divergence | undefined> {
-  const [ourData, theirData] = [open(ours), open(theirs)];
-  try {
-    const progress = context.progress?.(`comparing ${theirs.path}`);
-    const pacer = new Pacer({ signal: context.signal, progress });
-    const sources = { ours: ourData.source, theirs: theirData.source };
-    const divergence = await findDivergence(sources, range, pacer);
-    for (const database of [ourData, theirData]) assertUnchanged(database);
-    return divergence;
-  } finally {
-    ourData.close();
-    theirData.close();
-  }
+  using ourData = open(ours);
+  using theirData = open(theirs);
+  const progress = context.progress?.(`comparing ${theirs.path}`);
+  const pacer = new Pacer({ signal: context.signal, progress });
+  const sources = { ours: ourData.source, theirs: theirData.source };
+  const divergence = await findDivergence(sources, range, pacer);
+  for (const database of [ourData, theirData]) assertUnchanged(database);
+  return divergence;
 }

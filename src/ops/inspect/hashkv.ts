@@ -39,26 +39,22 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   // The replay module is imported here, because it is not needed to hash a single file.
   const { describeReplay, isUpToDate, replayMember } = await import('../../state/member-replay.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
-  const base = await openBase(input.files, { pacer }).catch((error: unknown) => {
+  using base = await openBase(input.files, { pacer }).catch((error: unknown) => {
     throw advised(error, path);
   });
-  try {
-    const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
-    for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
-    const leaves = state
-      ? new GatheredLeaves(state.rows, { name: path, buckets: BUCKETS })
-      : base.database.bolt;
-    const report = await hashKv(leaves, { revision, pacer });
-    base.assertUnchanged();
-    return report;
-  } finally {
-    base.close();
-  }
+  const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
+  for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
+  const leaves = state
+    ? new GatheredLeaves(state.rows, { name: path, buckets: BUCKETS })
+    : base.database.bolt;
+  const report = await hashKv(leaves, { revision, pacer });
+  base.assertUnchanged();
+  return report;
 }
 
 async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise<HashKVReport> {
   const { name: path, context } = input;
-  const database = openDatabase(input.database);
+  using database = openDatabase(input.database);
   try {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
     const report = await hashKv(database.bolt, { revision: options.revision, pacer });
@@ -67,7 +63,5 @@ async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise
   } catch (error) {
     assertUnchanged(database);
     throw advised(error, path);
-  } finally {
-    database.close();
   }
 }

@@ -3,6 +3,7 @@
  * verified and then renamed.
  */
 import { basename, join } from 'node:path';
+import { closing } from '../../bytes/closing.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -202,16 +203,12 @@ async function convertDatabase(
   { path, target }: { path: string; target: DatabaseTarget },
   pacer: Pacer,
 ): Promise<Result> {
-  const opened = engine.open(database);
-  try {
-    const { sha256, ...written } = await rewrite(opened.source, undefined, target, pacer);
-    return {
-      ...written,
-      sizeBytes: written.sizeBytes + (sha256?.length ?? 0),
-      sizeBeforeBytes: opened.sizeBytes,
-      hashKv: await opened.hashKv(path, pacer),
-    };
-  } finally {
-    opened.close();
-  }
+  using opened = closing(engine.open(database));
+  const { sha256, ...written } = await rewrite(opened.source, undefined, target, pacer);
+  return {
+    ...written,
+    sizeBytes: written.sizeBytes + (sha256?.length ?? 0),
+    sizeBeforeBytes: opened.sizeBytes,
+    hashKv: await opened.hashKv(path, pacer),
+  };
 }

@@ -76,7 +76,7 @@ async function defragmentOpened(
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('defragmenting') });
   const isInPlace = path === output;
   if (isInPlace) assertDatabase(path);
-  const lock = isInPlace && !isDryRun ? await lockDatabase(path, options, context) : undefined;
+  using _lock = isInPlace && !isDryRun ? await lockDatabase(path, options, context) : undefined;
   try {
     const freeBytes = freeSpace(
       dirname(isInPlace && input.isUnpacked ? archiveOf(input.name)!.path : output),
@@ -85,7 +85,5 @@ async function defragmentOpened(
     return { path, output, ...result, freeBytes, isDryRun, tookMs: performance.now() - began };
   } catch (error) {
     throw advised(error, path);
-  } finally {
-    lock?.release();
   }
 }

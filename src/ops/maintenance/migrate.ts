@@ -92,32 +92,28 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   };
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('migrating') });
   assertDatabase(paths.database);
-  const lock = await lockMember(paths, options, context);
-  try {
-    const schema = readDatabaseSchema(paths.database);
-    const from = detectSchema(schema, paths.database);
-    const isUpToDate = compareMinor(from, options.target) === 0;
-    if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
-    const report: MigrateReport = {
-      path: paths.database,
-      from: formatMinor(from),
-      to: formatMinor(options.target),
-      steps: [],
-      found: [],
-      fixes: [],
-      remaining: [],
-      notes: [],
-      isForced: false,
-      isDryRun: options.isDryRun ?? false,
-      tookMs: 0,
-    };
-    if (isUpToDate && !existsSync(paths.walDir))
-      report.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
-    else await migrateMember({ paths, from, report, pacer }, options, context);
-    return { ...report, tookMs: performance.now() - began };
-  } finally {
-    lock?.release();
-  }
+  using _lock = await lockMember(paths, options, context);
+  const schema = readDatabaseSchema(paths.database);
+  const from = detectSchema(schema, paths.database);
+  const isUpToDate = compareMinor(from, options.target) === 0;
+  if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
+  const report: MigrateReport = {
+    path: paths.database,
+    from: formatMinor(from),
+    to: formatMinor(options.target),
+    steps: [],
+    found: [],
+    fixes: [],
+    remaining: [],
+    notes: [],
+    isForced: false,
+    isDryRun: options.isDryRun ?? false,
+    tookMs: 0,
+  };
+  if (isUpToDate && !existsSync(paths.walDir))
+    report.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
+  else await migrateMember({ paths, from, report, pacer }, options, context);
+  return { ...report, tookMs: performance.now() - began };
 }
 
 interface Job {
@@ -158,14 +154,12 @@ async function assertMemberAgrees(
   { dataDir, walDir, force }: MigrateOptions,
 ): Promise<void> {
   const wal = await EffectiveWal.scan(segments, { pacer });
-  const stored = openStoredRows(paths.database);
+  using stored = openStoredRows(paths.database);
   try {
     const sink: FindingSink = force ? ({ message }) => report.notes.push(message) : throwDamage;
     await checkAgreement({ file: paths.database, rows: stored.view, schema, wal, sink, pacer });
   } catch (error) {
     throw advised(error, dataDir, walDir);
-  } finally {
-    stored.close();
   }
 }
 

@@ -28,11 +28,7 @@ export function assertMetricsPath(path: string, inputs: readonly string[]): void
 
 /** Replaces `path` atomically. The temporary name does not end in `.prom`, so a scrape never sees a partial file. */
 export function writeMetricsFile(path: string, text: string, { disk }: Context): void {
-  const staged = stageFile(disk, path, { mode: MODE });
-  try {
-    staged.write(Buffer.from(text), 0);
-    staged.commit();
-  } finally {
-    staged.discard();
-  }
+  using staged = stageFile(disk, path, { mode: MODE });
+  staged.write(Buffer.from(text), 0);
+  staged.commit();
 }

@@ -168,37 +168,29 @@ async function restoreBackup(
   const { path } = backup;
   // Like etcdutl, check the flags and the target before the input, unless the input has to name the members.
   const given = takesMembers(options) ? undefined : await planTargets(path, options, context);
-  const digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
+  using digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
   try {
-    const database = openDatabase(path);
-    try {
-      const facts = readFacts(database, { isQuick: options.layout === 'quick' });
-      const oldMembers = await readOldMembers(options.oldDataDirs ?? [], context);
-      const listed = backup.members ? { members: backup.members, confState: undefined } : facts.state;
-      const planned =
-        given ??
-        (await planTargets(
-          path,
-          { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
-          context,
-        ));
-      const plan = await makePlan(
-        { ...backup, ...planned, database, digest, facts, oldMembers },
-        options,
+    using database = openDatabase(path);
+    const facts = readFacts(database, { isQuick: options.layout === 'quick' });
+    const oldMembers = await readOldMembers(options.oldDataDirs ?? [], context);
+    const listed = backup.members ? { members: backup.members, confState: undefined } : facts.state;
+    const planned =
+      given ??
+      (await planTargets(
+        path,
+        { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
         context,
-      );
-      const result = options.isDryRun
-        ? await rehearsePlan(plan, context)
-        : await build(plan, options, context);
-      if (!options.isDryRun) logPaths('restored snapshot', path, plan.locals, options, context);
-      return reportOf(plan, result, options, began);
-    } finally {
-      database.close();
-    }
+      ));
+    const plan = await makePlan(
+      { ...backup, ...planned, database, digest, facts, oldMembers },
+      options,
+      context,
+    );
+    const result = options.isDryRun ? await rehearsePlan(plan, context) : await build(plan, options, context);
+    if (!options.isDryRun) logPaths('restored snapshot', path, plan.locals, options, context);
+    return reportOf(plan, result, options, began);
   } catch (error) {
     throw await explain(error, { path, digest, signal: context.signal });
-  } finally {
-    digest.close();
   }
 }
 

@@ -68,9 +68,8 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('saving') });
-  let base: Base | undefined;
   try {
-    base = await openBase(input.files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer });
+    using base = await openBase(input.files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer });
     const { rows, replay } = await replayMember(base, { ...options, pacer });
     if (!options.acceptsLoss) assertNoLoss(base, replay, dataDir);
     const job = { base, edits: rows.edits(), pacer };
@@ -78,8 +77,6 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     return { ...replay, ...written, path: dataDir, output, tookMs: performance.now() - began };
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
-  } finally {
-    base?.close();
   }
 }
 

@@ -53,23 +53,18 @@ async function statusOf(input: OpenedInput): Promise<StatusReport> {
   const { path, context } = input;
   const errors: Finding[] = [];
   let errorCount = 0;
-  const database = openDatabase(input.database, (finding) => {
+  using database = openDatabase(input.database, (finding) => {
     errorCount++;
     if (errors.length < SHOWN_ERRORS) errors.push(finding);
   });
-  const digest = startDigest(database);
-  try {
-    const report = await summarise(database, context);
-    assertUnchanged(database);
-    if (errorCount > 0) throw integrityError(database, errors, errorCount);
-    checkSize(database, ({ message }) => context.log.warn({ path }, message));
-    if (digest)
-      report.digest = compareBytes(await digest.result, database.trailer!) === 0 ? 'good' : 'mismatch';
-    return report;
-  } finally {
-    digest?.cancel();
-    database.close();
-  }
+  using digest = startDigest(database);
+  const report = await summarise(database, context);
+  assertUnchanged(database);
+  if (errorCount > 0) throw integrityError(database, errors, errorCount);
+  checkSize(database, ({ message }) => context.log.warn({ path }, message));
+  if (digest)
+    report.digest = compareBytes(await digest.result, database.trailer!) === 0 ? 'good' : 'mismatch';
+  return report;
 }
 
 async function summarise(database: Database, context: Context): Promise<StatusReport> {

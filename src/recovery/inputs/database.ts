@@ -121,22 +121,17 @@ export class InputDatabase {
     if (this.isSuspect) this.damage ??= await this.#findPageDamage(pacer);
     if (this.damage) return;
     const length = live.highWaterMark * live.pageSize;
-    const digest =
+    using digest =
       this.file.size === length + TRAILER_SIZE ? startSha256({ path: this.name, length }) : undefined;
-    try {
-      this.damage = await this.damageOf(this.lenient, pacer);
-      if (this.damage || !digest) return;
-      const computed = await digest.result.catch((error: unknown) => {
-        if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
-        throw error;
-      });
-      this.digest =
-        compareBytes(computed, readAt(this.lenient, length, TRAILER_SIZE)) === 0 ? 'good' : 'wrong';
-      if (this.digest === 'wrong')
-        this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
-    } finally {
-      digest?.cancel();
-    }
+    this.damage = await this.damageOf(this.lenient, pacer);
+    if (this.damage || !digest) return;
+    const computed = await digest.result.catch((error: unknown) => {
+      if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
+      throw error;
+    });
+    this.digest = compareBytes(computed, readAt(this.lenient, length, TRAILER_SIZE)) === 0 ? 'good' : 'wrong';
+    if (this.digest === 'wrong')
+      this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
   }
 
   async #findMisplacedMeta(pacer: Pacer): Promise<void> {

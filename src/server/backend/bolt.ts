@@ -2,6 +2,7 @@
  * A writable backend in a bbolt file. If the disk is full, a commit changes nothing, and the next commit writes the
  * same changes again.
  */
+import { closing } from '../../bytes/closing.ts';
 import { entryAt } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
@@ -133,13 +134,9 @@ class BoltEngine implements Engine<FileView> {
   }
 
   async defrag(): Promise<void> {
-    const view = this.hold();
-    try {
-      const replacement = await stagePacked(this.#disk, this.path, view.source);
-      await this.#replace(replacement);
-    } finally {
-      view.close();
-    }
+    using view = closing(this.hold());
+    const replacement = await stagePacked(this.#disk, this.path, view.source);
+    await this.#replace(replacement);
   }
 
   /** Switches to the new file. The old file remains the database until the rename. */

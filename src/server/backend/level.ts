@@ -61,27 +61,19 @@ export class LevelBackend extends BufferedBackend {
 /** Reads the log, the manifest and the rows of the small buckets. Throws `CorruptError`. */
 async function readStrictly(path: string): Promise<Pick<Opened, 'buckets' | 'small' | 'counts'>> {
   const small = new Changes();
-  const view = LevelView.open(path, { isAfterCut: true });
-  try {
-    const buckets = new Set(view.buckets());
-    for (const bucket of buckets) {
-      if (LARGE_BUCKETS.includes(bucket)) continue;
-      for (const { key, value } of view.scan(bucket)) small.set(bucket, latin1(key), value.slice());
-    }
-    return { buckets, small, counts: await RowCounts.of(view, LARGE_BUCKETS) };
-  } finally {
-    view.close();
+  using view = LevelView.open(path, { isAfterCut: true });
+  const buckets = new Set(view.buckets());
+  for (const bucket of buckets) {
+    if (LARGE_BUCKETS.includes(bucket)) continue;
+    for (const { key, value } of view.scan(bucket)) small.set(bucket, latin1(key), value.slice());
   }
+  return { buckets, small, counts: await RowCounts.of(view, LARGE_BUCKETS) };
 }
 
 /** Reads the row counts from disk again, because a failed write may or may not have reached the disk. */
 async function countsOf(path: string): Promise<RowCounts> {
-  const view = LevelView.open(path);
-  try {
-    return await RowCounts.of(view, LARGE_BUCKETS);
-  } finally {
-    view.close();
-  }
+  using view = LevelView.open(path);
+  return await RowCounts.of(view, LARGE_BUCKETS);
 }
 
 /** A view of the files, and the changes committed since it was opened. */

@@ -107,14 +107,10 @@ function hasLog(walDir: string): boolean {
 /** Creates the directories of a new member. Throws `log.start` if a database with data exists without its WAL. */
 function prepareNew({ dataDir, memberDir, snapDir, walDir, database }: MemberPaths, disk: Disk): void {
   if (existsSync(database)) {
-    const stored = openStoredRows(database);
-    try {
-      const { view } = stored;
-      const hasKeys = view.scan('key')[Symbol.iterator]().next().done !== true;
-      if (hasKeys || view.get('meta', Buffer.from('consistent_index'))) throw noLog(walDir, database);
-    } finally {
-      stored.close();
-    }
+    using stored = openStoredRows(database);
+    const { view } = stored;
+    const hasKeys = view.scan('key')[Symbol.iterator]().next().done !== true;
+    if (hasKeys || view.get('meta', Buffer.from('consistent_index'))) throw noLog(walDir, database);
   }
   for (const directory of [dataDir, memberDir, snapDir, dirname(walDir)]) makeDirectories(directory, disk);
 }
@@ -298,21 +294,17 @@ async function checkState(files: MemberFiles, options: OpenMemberOptions): Promi
     wal,
   } = files;
   const { log, pacer } = options;
-  const stored = files.schema && openStoredRows(file);
-  try {
-    const rows = stored?.view ?? EMPTY;
-    const schema = files.schema ?? decodeSchema(new Map(), { file });
-    const warning = await assertAgreement({ file, rows, schema, wal, pacer }, options);
-    if (warning !== undefined) log.warn({ path: file }, warning);
-    // If the WAL belongs to another cluster and the database has only one member, reset the membership so that the
-    // WAL's member replaces that member.
-    if (options.isForcedNew || (warning !== undefined && schema.members.length === 1))
-      return { isForcedNew: true };
-    assertOneVoter(committedMembers(rows, files), files, log);
-    return { isForcedNew: false };
-  } finally {
-    stored?.close();
-  }
+  using stored = files.schema && openStoredRows(file);
+  const rows = stored?.view ?? EMPTY;
+  const schema = files.schema ?? decodeSchema(new Map(), { file });
+  const warning = await assertAgreement({ file, rows, schema, wal, pacer }, options);
+  if (warning !== undefined) log.warn({ path: file }, warning);
+  // If the WAL belongs to another cluster and the database has only one member, reset the membership so that the
+  // WAL's member replaces that member.
+  if (options.isForcedNew || (warning !== undefined && schema.members.length === 1))
+    return { isForcedNew: true };
+  assertOneVoter(committedMembers(rows, files), files, log);
+  return { isForcedNew: false };
 }
 
 const EMPTY: BackendView = { get: () => undefined, scan: () => [] };

@@ -64,6 +64,10 @@ export class LevelView implements BackendView {
   close(): void {
     this.directory.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
 /** Returns the stored row count of a bucket, or undefined if it has none. */

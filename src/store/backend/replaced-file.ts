@@ -35,12 +35,8 @@ export function invalidateAfter(disk: Disk, path: string, unlink: () => void): b
 }
 
 function open(disk: Disk, path: string): OpenFile {
-  const source = openFile(path);
-  try {
-    return { pageSize: readMetas(source).pageSize, fd: disk.openForUpdate(path) };
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  return { pageSize: readMetas(source).pageSize, fd: disk.openForUpdate(path) };
 }
 
 function invalidate(disk: Disk, { fd, pageSize }: OpenFile, directory: string): true {

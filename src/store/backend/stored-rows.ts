@@ -7,12 +7,11 @@ import { BoltView } from './bolt-view.ts';
 import { engineAt } from './engine-name.ts';
 import { LevelView } from './level-files.ts';
 
-export interface StoredRows {
+export interface StoredRows extends Disposable {
   view: BackendView;
   hasBucket(name: string): boolean;
   /** Returns the rows of all buckets except keys and leases. */
   schemaRows(): Map<string, Row[]>;
-  close(): void;
 }
 
 /** Opens a database strictly: damage is thrown when it is read. A torn last write is ignored. */
@@ -23,7 +22,7 @@ export function openStoredRows(path: string): StoredRows {
       view,
       hasBucket: (name) => view.buckets().includes(name),
       schemaRows: () => schemaRows(view),
-      close: () => view.close(),
+      [Symbol.dispose]: () => view.close(),
     };
   }
   const database = openDatabase(path);
@@ -32,7 +31,7 @@ export function openStoredRows(path: string): StoredRows {
       view: new BoltView(database.source),
       hasBucket: (name) => database.bolt.bucket(name) !== undefined,
       schemaRows: () => readSmallRows(database.bolt),
-      close: () => database.close(),
+      [Symbol.dispose]: () => database.close(),
     };
   } catch (error) {
     database.close();

@@ -127,6 +127,10 @@ export class KeyDirectory {
   close(): void {
     this.#spilled?.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
 type IsWanted = (bytes: Uint8Array, start: number, end: number) => boolean;

@@ -80,7 +80,7 @@ async function hashOf(
   open: OpenMember,
   context: Context,
 ): Promise<number | undefined> {
-  const database = open(member);
+  using database = open(member);
   try {
     const pacer = new Pacer({
       signal: context.signal,
@@ -93,7 +93,5 @@ async function hashOf(
     if (!(error instanceof CorruptError)) throw error;
     assertUnchanged(database);
     return undefined;
-  } finally {
-    database.close();
   }
 }

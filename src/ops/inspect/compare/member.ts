@@ -108,7 +108,7 @@ interface Stored {
 
 /** Reads the metadata buckets leniently. Returns undefined if they are too damaged to decode. */
 function readStored(path: string): Stored | undefined {
-  const database = openDatabase(path, () => {});
+  using database = openDatabase(path, () => {});
   try {
     const { bolt } = database;
     const small = BUCKETS.filter((name) => name !== 'key' && name !== 'lease');
@@ -120,7 +120,5 @@ function readStored(path: string): Stored | undefined {
   } catch (error) {
     if (error instanceof CorruptError) return undefined;
     throw error;
-  } finally {
-    database.close();
   }
 }

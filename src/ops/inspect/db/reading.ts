@@ -58,7 +58,7 @@ export async function readOpenedDatabase<T>(
     if (waiting.push(finding) >= WAITING_MAX) release();
   };
   const { signal } = context;
-  const database: Database = await openStill(input.database, { signal, report: hold });
+  using database: Database = await openStill(input.database, { signal, report: hold });
   try {
     damage.forEach(hold);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.(label) });
@@ -68,8 +68,6 @@ export async function readOpenedDatabase<T>(
   } catch (error) {
     if (!(error instanceof ToolError && error.code === 'interrupted')) release();
     throw advised(error, path);
-  } finally {
-    database.close();
   }
 }
 

@@ -84,12 +84,8 @@ async function withDirectory<T>(
   { rows, ...options }: DiffReading,
   use: (directory: KeyDirectory) => Promise<T>,
 ): Promise<T> {
-  const directory = await KeyDirectory.read(rows, { memoryMax: MEMORY_MAX, isDigested: true, ...options });
-  try {
-    return await use(directory);
-  } finally {
-    directory.close();
-  }
+  using directory = await KeyDirectory.read(rows, { memoryMax: MEMORY_MAX, isDigested: true, ...options });
+  return await use(directory);
 }
 
 type Entries = Iterator<KeyEntry, void>;

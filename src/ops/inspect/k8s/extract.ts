@@ -65,17 +65,13 @@ export async function extractObjects(
 ): Promise<ExtractReport> {
   const { directory, kind } = options;
   assertAbsentOrEmpty(directory);
-  const staged = stageDirectory(context.disk, directory);
-  try {
-    const chosen = { ...options, withNamespace: kind === undefined };
-    const report = await readObjects(path, chosen, context, (objects) =>
-      writeManifests(objects, staged, options),
-    );
-    if (report.fileCount > 0) staged.commit();
-    return report;
-  } finally {
-    staged.discard();
-  }
+  using staged = stageDirectory(context.disk, directory);
+  const chosen = { ...options, withNamespace: kind === undefined };
+  const report = await readObjects(path, chosen, context, (objects) =>
+    writeManifests(objects, staged, options),
+  );
+  if (report.fileCount > 0) staged.commit();
+  return report;
 }
 
 async function writeManifests(

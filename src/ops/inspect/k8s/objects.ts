@@ -63,17 +63,13 @@ export async function readObjects<T>(
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     const root = Buffer.from(registryRoot(options.registryPrefix));
     const range = { from: root, to: prefixEnd(root) };
-    const directory = await KeyDirectory.read(state.rows, {
+    using directory = await KeyDirectory.read(state.rows, {
       disk: context.disk,
       pacer,
       range,
       report: state.report,
     });
-    try {
-      return await read(new KubeObjects(state, directory, pacer, options));
-    } finally {
-      directory.close();
-    }
+    return await read(new KubeObjects(state, directory, pacer, options));
   });
 }
 

@@ -48,33 +48,28 @@ export async function getKeys(
     const pacer = new Pacer({ signal: context.signal });
     const { disk } = context;
     const header = headerOf(state, report);
-    const directory = await KeyDirectory.read(state.rows, { disk, pacer, report, range: scanOf(request) });
+    using directory = await KeyDirectory.read(state.rows, { disk, pacer, report, range: scanOf(request) });
     const plan = planOf(request);
     const order = request.countOnly ? undefined : orderOf(plan, state);
-    const ordered = order && new OrderedKeys(disk, order);
+    using ordered = order && new OrderedKeys(disk, order);
     let [count, kept] = [0, 0];
     const values = request.keysOnly ? undefined : new ValueReader(state);
     const give = (entry: KeyEntry): boolean => ++kept > plan.limit || sink.add(shownOf(entry, values));
-    try {
-      sink.begin(header);
-      for (const entry of directory.live()) {
-        count++;
-        const isLookedAt = !request.countOnly && count <= plan.lookedAtMax;
-        if (!isLookedAt || plan.isWanted?.(entry) === false) continue;
-        if (ordered) ordered.add(entry);
-        else if (!give(entry)) return;
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-      for (const entry of ordered?.entries() ?? []) {
-        if (!give(entry)) return;
-        if (kept > plan.limit) break;
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-      sink.end({ more: kept > plan.limit, count });
-    } finally {
-      ordered?.close();
-      directory.close();
+    sink.begin(header);
+    for (const entry of directory.live()) {
+      count++;
+      const isLookedAt = !request.countOnly && count <= plan.lookedAtMax;
+      if (!isLookedAt || plan.isWanted?.(entry) === false) continue;
+      if (ordered) ordered.add(entry);
+      else if (!give(entry)) return;
+      if (pacer.isDue()) await pacer.yieldIfDue();
     }
+    for (const entry of ordered?.entries() ?? []) {
+      if (!give(entry)) return;
+      if (kept > plan.limit) break;
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+    sink.end({ more: kept > plan.limit, count });
   });
 }
 

@@ -43,27 +43,22 @@ export async function listLeases(
       return ids.indexOf(leaseLow, leaseHigh);
     };
     const counts = new Uint32Array(ids.count);
-    const grouped = hasKeys ? new OrderedKeys(disk, { rank, isDescending: false }) : undefined;
-    const directory = await KeyDirectory.read(rows, { disk, pacer, report });
-    try {
-      for (const entry of directory.live()) {
-        if (entry.lease === 0n || rank(entry) < 0) continue;
-        counts[rank(entry)]!++;
-        grouped?.add(entry);
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-      const entries = grouped?.entries();
-      let index = 0;
-      // Findings are ignored here, because the first loop over the leases already reported them.
-      for (const lease of leasesOf(rows, () => {})) {
-        const keyCount = counts[index++]!;
-        const keys = entries ? [...next(entries, keyCount)] : [];
-        if (!take({ ...lease, keyCount, keys })) return;
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-    } finally {
-      directory.close();
-      grouped?.close();
+    using grouped = hasKeys ? new OrderedKeys(disk, { rank, isDescending: false }) : undefined;
+    using directory = await KeyDirectory.read(rows, { disk, pacer, report });
+    for (const entry of directory.live()) {
+      if (entry.lease === 0n || rank(entry) < 0) continue;
+      counts[rank(entry)]!++;
+      grouped?.add(entry);
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+    const entries = grouped?.entries();
+    let index = 0;
+    // Findings are ignored here, because the first loop over the leases already reported them.
+    for (const lease of leasesOf(rows, () => {})) {
+      const keyCount = counts[index++]!;
+      const keys = entries ? [...next(entries, keyCount)] : [];
+      if (!take({ ...lease, keyCount, keys })) return;
+      if (pacer.isDue()) await pacer.yieldIfDue();
     }
   });
 }

@@ -68,4 +68,8 @@ export class OrderedKeys {
   close(): void {
     this.#file.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

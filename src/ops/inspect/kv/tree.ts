@@ -43,25 +43,21 @@ export async function listTree(
     const pacer = new Pacer({ signal });
     const end = prefixEnd(prefix);
     const range = { from: prefix, to: end.length === 0 ? undefined : end };
-    const directory = await KeyDirectory.read(rows, { disk, pacer, range, report });
-    try {
-      const totals = new Totals();
-      const counted = new PathWalk(prefix.length, levelMax);
-      for (const entry of directory.live()) {
-        counted.enter(entry.key);
-        for (const { index } of counted.parents) totals.add(index, entry);
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-      const told = new PathWalk(prefix.length, levelMax);
-      for (const entry of directory.live()) {
-        const begun = told.enter(entry.key);
-        for (const parent of told.parents.slice(told.parents.length - begun))
-          if (!take({ ...parent, ...totals.of(parent.index), isDirectory: true })) return;
-        if (told.parents.length < levelMax && !take(keyNode(entry, told.parents.length + 1))) return;
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-    } finally {
-      directory.close();
+    using directory = await KeyDirectory.read(rows, { disk, pacer, range, report });
+    const totals = new Totals();
+    const counted = new PathWalk(prefix.length, levelMax);
+    for (const entry of directory.live()) {
+      counted.enter(entry.key);
+      for (const { index } of counted.parents) totals.add(index, entry);
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+    const told = new PathWalk(prefix.length, levelMax);
+    for (const entry of directory.live()) {
+      const begun = told.enter(entry.key);
+      for (const parent of told.parents.slice(told.parents.length - begun))
+        if (!take({ ...parent, ...totals.of(parent.index), isDirectory: true })) return;
+      if (told.parents.length < levelMax && !take(keyNode(entry, told.parents.length + 1))) return;
+      if (pacer.isDue()) await pacer.yieldIfDue();
     }
   });
 }

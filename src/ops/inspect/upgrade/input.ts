@@ -65,7 +65,7 @@ async function readOnce(
   const isRunning = opened.isLocked();
   const fingerprint = isRunning ? undefined : opened.fingerprint();
   const report: FindingSink = (finding) => void found.push(finding);
-  const database = openDatabase(input.database, report);
+  using database = openDatabase(input.database, report);
   const moved = (): undefined => {
     if (!canRepeat) throw changedWhileRead(database);
   };
@@ -81,8 +81,6 @@ async function readOnce(
   } catch (error) {
     if (error instanceof CorruptError && hasChanged(database)) return moved();
     throw error;
-  } finally {
-    database.close();
   }
 }
 

@@ -139,12 +139,8 @@ function startingSnapshot(
 }
 
 function readMetadata(path: string): SnapshotMetadata {
-  const source = openFile(path);
-  try {
-    return readSnapFile(source).metadata;
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  return readSnapFile(source).metadata;
 }
 
 /** A raw record. Its bytes are valid until the next record is read. */

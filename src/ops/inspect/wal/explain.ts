@@ -40,13 +40,9 @@ export interface ExplainedGap {
  * `io.` error if the file cannot be read.
  */
 export function explainOffset(path: string, offset: number): ExplainedRecord | ExplainedGap {
-  const source = openFile(path);
-  try {
-    if (offset < source.size) return findRecord(source, offset);
-    throw new UsageError('usage', `offset ${offset} is beyond the end of ${path} (${source.size} bytes)`);
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  if (offset < source.size) return findRecord(source, offset);
+  throw new UsageError('usage', `offset ${offset} is beyond the end of ${path} (${source.size} bytes)`);
 }
 
 function findRecord(source: Source, offset: number): ExplainedRecord | ExplainedGap {

@@ -21,27 +21,23 @@ export interface SnapReport {
 
 /** Decodes a snapshot. Reports recoverable damage to `findings` and throws if nothing can be decoded. */
 export function dumpSnap(path: string, findings: FindingSink): SnapReport {
-  const source = openFile(path);
-  try {
-    const where = { file: path };
-    const bytes = readSnapBytes(source);
-    const { data = new Uint8Array(), metadata } = decodeSnapFile(bytes, where, findings);
-    const { crc } = envelope.decode(bytes, where);
-    const attempt = <V>(decode: () => V): V | undefined => {
-      try {
-        return decode();
-      } catch (error) {
-        if (!(error instanceof CorruptError)) throw error;
-        findings(findingOf(error));
-        return undefined;
-      }
-    };
-    const json = attempt(() => parseJson(data, where));
-    const store = json === undefined ? undefined : attempt(() => decodeV2Store(data, where));
-    return { sizeBytes: source.size, crc, metadata, store, json };
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  const where = { file: path };
+  const bytes = readSnapBytes(source);
+  const { data = new Uint8Array(), metadata } = decodeSnapFile(bytes, where, findings);
+  const { crc } = envelope.decode(bytes, where);
+  const attempt = <V>(decode: () => V): V | undefined => {
+    try {
+      return decode();
+    } catch (error) {
+      if (!(error instanceof CorruptError)) throw error;
+      findings(findingOf(error));
+      return undefined;
+    }
+  };
+  const json = attempt(() => parseJson(data, where));
+  const store = json === undefined ? undefined : attempt(() => decodeV2Store(data, where));
+  return { sizeBytes: source.size, crc, metadata, store, json };
 }
 
 /** Yields the path and value of each file node in the v2 store. */

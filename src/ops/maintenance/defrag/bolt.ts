@@ -25,26 +25,22 @@ export async function defragmentFile(
   context: Context,
 ): Promise<Defragmented> {
   const began = performance.now();
-  const database = openDatabase(path);
-  try {
-    const { bolt, source, contentSize } = database;
-    context.log.info({ path, ...sizeFields(bolt.sizeBytes) }, 'defragmenting');
-    const history = isDryRun ? new HistoryCheck(bolt) : undefined;
-    const written = isDryRun
-      ? await rewrite(checkedSource(database, history), undefined, BOLT_DRY_RUN, pacer)
-      : await replace(database, output, pacer, context);
-    if (!isDryRun) logDone(database, written, performance.now() - began, context);
-    return {
-      sizeBeforeBytes: source.size,
-      sizeInUseBytes: written.sizeBytes,
-      sizeAfterBytes: written.sizeBytes + source.size - contentSize,
-      ...(history && { historyBytes: history.historyBytes }),
-      hash: written.hash,
-      recordCount: written.recordCount,
-    };
-  } finally {
-    database.close();
-  }
+  using database = openDatabase(path);
+  const { bolt, source, contentSize } = database;
+  context.log.info({ path, ...sizeFields(bolt.sizeBytes) }, 'defragmenting');
+  const history = isDryRun ? new HistoryCheck(bolt) : undefined;
+  const written = isDryRun
+    ? await rewrite(checkedSource(database, history), undefined, BOLT_DRY_RUN, pacer)
+    : await replace(database, output, pacer, context);
+  if (!isDryRun) logDone(database, written, performance.now() - began, context);
+  return {
+    sizeBeforeBytes: source.size,
+    sizeInUseBytes: written.sizeBytes,
+    sizeAfterBytes: written.sizeBytes + source.size - contentSize,
+    ...(history && { historyBytes: history.historyBytes }),
+    hash: written.hash,
+    recordCount: written.recordCount,
+  };
 }
 
 /** Logs etcdutl's final message. The size that was in use is only known after all pages have been walked. */
@@ -87,23 +83,19 @@ async function replace(
   // A file that replaces the database must have the same owner. A separate output file gets that owner only if the
   // process runs as root.
   else attributes.owner = ownerOf(path);
-  const staged = stageFile(context.disk, output, replacementOptions(context.disk, output, attributes));
-  try {
-    const target = boltTarget(staged.file, { hasTrailer: trailer !== undefined });
-    const written = await rewriteCheckingHistory(database, target, (bolt, history, output) =>
-      rewrite(checkedSource({ ...database, bolt }, history), undefined, output, pacer),
-    );
-    staged.seal();
-    pacer.check();
-    assertUnchanged(database);
-    if (isInPlace) {
-      const old = identityOf(path);
-      await staged.lock({ timeoutMs: SWAP_LOCK_MS, noLock: true });
-      // Rolls back if an etcd has opened the old file in the meantime and waits for its lock.
-      await commit([staged], { log: context.log, verify: () => assertNoWriter(path, old) });
-    } else staged.commitNew();
-    return written;
-  } finally {
-    staged.discard();
-  }
+  using staged = stageFile(context.disk, output, replacementOptions(context.disk, output, attributes));
+  const target = boltTarget(staged.file, { hasTrailer: trailer !== undefined });
+  const written = await rewriteCheckingHistory(database, target, (bolt, history, output) =>
+    rewrite(checkedSource({ ...database, bolt }, history), undefined, output, pacer),
+  );
+  staged.seal();
+  pacer.check();
+  assertUnchanged(database);
+  if (isInPlace) {
+    const old = identityOf(path);
+    await staged.lock({ timeoutMs: SWAP_LOCK_MS, noLock: true });
+    // Rolls back if an etcd has opened the old file in the meantime and waits for its lock.
+    await commit([staged], { log: context.log, verify: () => assertNoWriter(path, old) });
+  } else staged.commitNew();
+  return written;
 }

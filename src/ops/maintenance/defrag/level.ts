@@ -41,16 +41,12 @@ export async function defragmentLevel(
   context: Context,
 ): Promise<Defragmented> {
   if (!isDryRun && path === output) return await inPlace(path, pacer, context);
-  const view = LevelView.open(path);
-  try {
-    const source = levelSource(view.directory);
-    const written = isDryRun
-      ? await rewrite(source, undefined, levelDryRun(), pacer)
-      : await toNew({ path, output, source }, pacer, context);
-    return resultOf(view.directory.sizeBytes, written);
-  } finally {
-    view.close();
-  }
+  using view = LevelView.open(path);
+  const source = levelSource(view.directory);
+  const written = isDryRun
+    ? await rewrite(source, undefined, levelDryRun(), pacer)
+    : await toNew({ path, output, source }, pacer, context);
+  return resultOf(view.directory.sizeBytes, written);
 }
 
 function resultOf(sizeBeforeBytes: number, { sizeBytes, hash, recordCount }: Converted): Defragmented {
@@ -63,16 +59,12 @@ async function toNew(
   context: Context,
 ): Promise<Converted> {
   const disk = diskLike(context.disk, path, ownerOf(path));
-  const staged = stageDirectory(disk, output);
-  try {
-    const written = await rewrite(source, undefined, levelTarget(disk, staged.temporary), pacer);
-    pacer.check();
-    assertAbsent(output);
-    staged.commit();
-    return written;
-  } finally {
-    staged.discard();
-  }
+  using staged = stageDirectory(disk, output);
+  const written = await rewrite(source, undefined, levelTarget(disk, staged.temporary), pacer);
+  pacer.check();
+  assertAbsent(output);
+  staged.commit();
+  return written;
 }
 
 async function inPlace(path: string, pacer: Pacer, { disk, log }: Context): Promise<Defragmented> {

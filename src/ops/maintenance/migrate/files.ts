@@ -27,7 +27,7 @@ export async function stageDatabase(
   edits: Edits,
   pacer: Pacer,
 ): Promise<StagedFile> {
-  const database = openDatabase(path);
+  using database = openDatabase(path);
   let staged: StagedFile | undefined;
   try {
     staged = stageFile(disk, path, replacementOptions(disk, path));
@@ -43,8 +43,6 @@ export async function stageDatabase(
   } catch (error) {
     staged?.discard();
     throw error;
-  } finally {
-    database.close();
   }
 }
 
@@ -96,7 +94,7 @@ export async function stageSegment(
   const { segments, end } = log;
   const zeros = zerosOf(target);
   const last = segments.at(-1)!;
-  const source = openFile(last.path);
+  using source = openFile(last.path);
   let staged: StagedFile | undefined;
   try {
     staged = stageFile(disk, last.path, replacementOptions(disk, last.path));
@@ -125,8 +123,6 @@ export async function stageSegment(
   } catch (error) {
     staged?.discard();
     throw error;
-  } finally {
-    source.close();
   }
 }
 

@@ -26,17 +26,13 @@ async function copyChecked(
   { edits, history, pacer }: { edits: Edits | undefined; history: PageObserver | undefined; pacer: Pacer },
 ): Promise<CopiedRows> {
   const { bolt, source, contentSize, trailer } = database;
-  const digest = startDigest(database);
-  try {
-    const copied = await copyBolt(bolt, writer, {
-      edits,
-      pacer,
-      observers: new Map([['key', history ?? new HistoryCheck(bolt)]]),
-    });
-    if (digest) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await digest.result);
-    assertUnchanged(database);
-    return copied;
-  } finally {
-    digest?.cancel();
-  }
+  using digest = startDigest(database);
+  const copied = await copyBolt(bolt, writer, {
+    edits,
+    pacer,
+    observers: new Map([['key', history ?? new HistoryCheck(bolt)]]),
+  });
+  if (digest) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await digest.result);
+  assertUnchanged(database);
+  return copied;
 }

@@ -129,10 +129,6 @@ export function engineOf(path: string): MaintenanceEngine {
 }
 
 async function hashOfFile(path: string, pacer: Pacer): Promise<RevisionHash> {
-  const source = openFile(path);
-  try {
-    return await hashKv(new BoltFile(source), { revision: 0, pacer });
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  return await hashKv(new BoltFile(source), { revision: 0, pacer });
 }

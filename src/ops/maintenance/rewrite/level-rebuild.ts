@@ -40,7 +40,7 @@ export async function rebuildLevel(
     // numbers. LevelDB removes unneeded files itself.
     if (!isMoved()) remove((number) => number >= firstNumber);
   };
-  const view = LevelView.open(path);
+  using view = LevelView.open(path);
   let current: StagedFile | undefined;
   try {
     const target = levelTablesTarget(diskLike(disk, path, fileAttributesOf(path).owner), path, firstNumber);
@@ -60,8 +60,6 @@ export async function rebuildLevel(
     if (current) current.discard();
     else discard();
     throw error;
-  } finally {
-    view.close();
   }
 }
 

@@ -105,16 +105,12 @@ async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
   const pacer = new Pacer({ signal: input.context.signal });
   input.assertSound();
   if (input.files.walDir === undefined) return undefined;
-  const base = await openBase(input.files, { pacer });
-  try {
-    const { kind, loss, database, schema, wal } = base;
-    if (kind !== 'database' || loss !== undefined) return undefined;
-    const revision = Math.max(1, newestRevision(new BoltFile(database.source)));
-    const unapplied = Math.max(0, wal.lastIndex - (schema.consistentIndex ?? 0));
-    return revision + unapplied;
-  } finally {
-    base.close();
-  }
+  using base = await openBase(input.files, { pacer });
+  const { kind, loss, database, schema, wal } = base;
+  if (kind !== 'database' || loss !== undefined) return undefined;
+  const revision = Math.max(1, newestRevision(new BoltFile(database.source)));
+  const unapplied = Math.max(0, wal.lastIndex - (schema.consistentIndex ?? 0));
+  return revision + unapplied;
 }
 
 /** Starts of the keys of an API server with the default `--etcd-prefix`, and of its values under any prefix. */

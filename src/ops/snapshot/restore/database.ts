@@ -86,15 +86,11 @@ async function writePreserved(disk: Disk, path: string, job: DatabaseJob): Promi
 
 /** Copies a file byte for byte, syncs it and verifies it. */
 export async function copyFile(disk: Disk, from: string, to: string, pacer: Pacer): Promise<void> {
-  const source = openFile(from);
-  try {
-    await createFile(disk, to, async (file) => {
-      const copied = await fillWithCopy(file, source, source.size, pacer);
-      await verifyWrittenCopy(file, copied, pacer);
-    });
-  } finally {
-    source.close();
-  }
+  using source = openFile(from);
+  await createFile(disk, to, async (file) => {
+    const copied = await fillWithCopy(file, source, source.size, pacer);
+    await verifyWrittenCopy(file, copied, pacer);
+  });
 }
 
 /** Rewrites the input and checks every record and lease. */

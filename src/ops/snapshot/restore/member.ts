@@ -103,15 +103,11 @@ function verifyWrittenSnap({ cluster, snapDir }: RestoredFiles): void {
   const count = cluster.members.length;
   const name = formatSnapName({ term: RESTORE_TERM, index: count });
   const path = join(snapDir, name);
-  const source = openFile(path);
-  try {
-    const { metadata } = readSnapFile(source);
-    const { voters, learners } = metadata.confState;
-    if (metadata.index !== count || voters.length + learners.length !== count)
-      throw readBackMismatch(path, 'log.start');
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  const { metadata } = readSnapFile(source);
+  const { voters, learners } = metadata.confState;
+  if (metadata.index !== count || voters.length + learners.length !== count)
+    throw readBackMismatch(path, 'log.start');
   if (readdirSync(snapDir).sort().join() !== [name, 'db'].join())
     throw readBackMismatch(snapDir, 'log.start');
 }

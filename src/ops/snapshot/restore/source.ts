@@ -82,6 +82,10 @@ export class DigestCheck {
     this.#pending?.cancel();
     this.#source.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
 function untilAborted(signal: AbortSignal): Promise<never> {
