@@ -12,13 +12,13 @@ import { formatId } from '../format/ids.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
+import { findNewestRevision } from '../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import { originOf } from '../store/schema/origin.ts';
 import { compareContent, type Coverage } from './agreement/content.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { compareRebuilt } from './agreement/rebuilt.ts';
 import { checkRemaining } from './agreement/remaining.ts';
-import { findNewestRevision } from './agreement/revisions.ts';
 import type { Subject } from './agreement/subject.ts';
 
 interface Comparison extends Coverage {

@@ -1,6 +1,6 @@
 /** Checks whether each etcd version could start from a directory. */
 import type { ErrorCode, Severity } from '../errors.ts';
-import { type MemberState, startIndex } from '../member/member-state.ts';
+import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import { compareVersions, knownVersion, type Version, VERSIONS } from '../store/schema/buckets.ts';
@@ -17,7 +17,7 @@ export function judgeStart(scan: WalScan, state: SchemaState, found: Found): Sta
     found('log.start', 'fatal', `no server can start: ${obstacle}`);
     return VERSIONS.map((version) => ({ version, obstacle }));
   }
-  const member = stateOfScan(scan, state);
+  const member = memberStateOf(state, scan.wal, scan);
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
@@ -51,22 +51,6 @@ export function writerOf({ schema, log }: Pick<MemberState, 'schema' | 'log'>): 
     .filter((version) => version !== undefined)
     .sort(compareVersions)
     .at(-1);
-}
-
-function stateOfScan(
-  { wal: { segments, reader, cluster }, snaps, snapNames }: WalScan,
-  schema: SchemaState,
-): MemberState {
-  return {
-    schema,
-    log: cluster,
-    segments,
-    records: reader.snapshots.map(({ snapshot }) => snapshot),
-    commit: reader.state?.commit ?? 0,
-    lastIndex: reader.lastIndex ?? 0,
-    snaps,
-    snapNames,
-  };
 }
 
 /** Returns the reason why a server cannot start from the snapshot at index `start`, if there is one. */

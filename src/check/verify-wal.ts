@@ -4,11 +4,11 @@
  */
 import { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
+import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { type WalPaths, recogniseWal } from '../member/paths.ts';
-import { openDatabase } from '../store/database.ts';
-import { readSmallRows } from '../store/schema/rows.ts';
-import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import { readSchemaLeniently } from '../member/schema-reader.ts';
+import type { SchemaState } from '../store/schema/state.ts';
 import { Findings, type VerifyReport } from './report.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { VerifyOptions } from './verify.ts';
@@ -33,19 +33,20 @@ async function verifyInput(path: string, options: LogOptions): Promise<VerifyRep
   } catch (error) {
     return unreadable(path, 'unknown', error, options.damage);
   }
-  for (let left = TRIES; left > 0; left--) {
+  const attempt = async (): Promise<VerifyReport | typeof CHANGED> => {
     const before = fingerprintOf(input);
     try {
       const report = await checkOnce(path, input, options);
-      if (fingerprintOf(input) === before) return report;
+      return fingerprintOf(input) === before ? report : CHANGED;
     } catch (error) {
       // Try again if the files changed, because a running server may have renamed or removed some of them.
-      if (fingerprintOf(input) !== before) continue;
+      if (fingerprintOf(input) !== before) return CHANGED;
       if (error instanceof ToolError && error.code === 'interrupted') throw error;
       return unreadable(path, input.kind, error, options.damage);
     }
-  }
-  return changed(path, input.kind, input.walDir);
+  };
+  const report = await retryIfChanged(attempt, { tries: TRIES, signal: options.signal });
+  return report === CHANGED ? changed(path, input.kind, input.walDir) : report;
 }
 
 async function checkOnce(path: string, input: WalPaths, options: LogOptions): Promise<VerifyReport> {
@@ -61,10 +62,8 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
 
 /** Reads the small buckets. Ignores damage, because the check of the database reports it. */
 function readState(path: string, sink: FindingSink): SchemaState | undefined {
-  const report = (): void => {};
   try {
-    using database = openDatabase(path, report);
-    return decodeSchema(readSmallRows(database.bolt), { file: path, report });
+    return readSchemaLeniently(path);
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     const message = `the WAL is checked without its database, which cannot be read: ${error.message}`;

@@ -10,6 +10,7 @@ import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { LevelCheck } from '../input/level.ts';
+import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
@@ -81,21 +82,21 @@ async function verifyUntilUnchanged(
   input: InputPaths,
   options: VerifyOptions,
 ): Promise<VerifyReport> {
-  for (let left = TRIES; ; left--) {
+  const attempt = async (): Promise<VerifyReport | typeof CHANGED> => {
     // A concurrent writer causes false findings, so they are held back until the input is known to be unchanged.
     // Backups and scratch copies have no writer.
     const findings = new Findings(
       input.kind === 'backup' || options.isScratchCopy ? options.onFinding : undefined,
     );
     try {
-      const pass = await new Pass({ path, input, options, findings }).run();
-      if (pass !== 'changed') return pass;
+      return await new Pass({ path, input, options, findings }).run();
     } catch (error) {
       if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
       return unreadable(path, input.kind, error, options.damage);
     }
-    if (left <= 1) return changed(path, input.kind, input.database);
-  }
+  };
+  const report = await retryIfChanged(attempt, { tries: TRIES, signal: options.signal });
+  return report === CHANGED ? changed(path, input.kind, input.database) : report;
 }
 
 interface Subject {
@@ -126,7 +127,7 @@ class Pass {
     this.#layers = new Set(options.isQuick ? ['file'] : (options.layers ?? LAYERS));
   }
 
-  async run(): Promise<VerifyReport | 'changed'> {
+  async run(): Promise<VerifyReport | typeof CHANGED> {
     const pacer = new Pacer({ signal: this.#options.signal, progress: this.#options.progress });
     const sinks: DatabaseSinks = {
       pages: this.#sink('pages') ?? (() => {}),
@@ -139,10 +140,9 @@ class Pass {
     this.#checkSize(database);
     const state = await this.#walk(database, sinks, pacer);
     if (digest) await this.#checkDigest(database, digest.result);
-    if (hasChanged(database)) return 'changed';
+    if (hasChanged(database)) return CHANGED;
     if (this.#input.memberDir && this.#layers.has('log')) {
-      if ((await this.#checkWal(database, state, pacer)) === 'changed' || hasChanged(database))
-        return 'changed';
+      if ((await this.#checkWal(database, state, pacer)) === CHANGED || hasChanged(database)) return CHANGED;
     }
     return this.#report(database);
   }
@@ -162,7 +162,7 @@ class Pass {
     { source }: Database,
     state: SchemaState | undefined,
     pacer: Pacer,
-  ): Promise<'changed' | undefined> {
+  ): Promise<typeof CHANGED | undefined> {
     // Loaded on demand, since a backup has no WAL.
     const { checkWal } = await import('./wal.ts');
     const input = { ...this.#input, walDir: this.#input.walDir! };
@@ -182,13 +182,13 @@ class Pass {
       });
     } catch (error) {
       // The error may be caused by a running server that renamed or removed a file.
-      if (fingerprintOf(input) !== before) return 'changed';
+      if (fingerprintOf(input) !== before) return CHANGED;
       if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
       // Report the error instead of throwing it, because the findings about the database are still valid.
       sink(findingOf(error, 'fatal'));
       this.#bytes.splice(lineCount, Infinity, ...accountUnread(this.#input));
     }
-    return fingerprintOf(input) === before ? undefined : 'changed';
+    return fingerprintOf(input) === before ? undefined : CHANGED;
   }
 
   async #walk(database: Database, sinks: DatabaseSinks, pacer: Pacer): Promise<SchemaState | undefined> {

@@ -15,16 +15,15 @@ import {
   type Severity,
   ToolError,
 } from '../errors.ts';
-import type { Snapshot } from '../format/proto/raftpb.ts';
 import { envelope } from '../format/proto/snappb.ts';
-import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
-import { decodeV2Store, type DecodedV2Store } from '../format/snap/v2store.ts';
+import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf } from '../member/paths.ts';
+import { readSnap, type Snap } from '../member/snap-reader.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
-import type { WalScan, NamedSnap } from '../member/wal-scan.ts';
+import type { WalScan } from '../member/wal-scan.ts';
 import { VERSIONS } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { checkPosition } from './agreement/position.ts';
@@ -54,7 +53,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
     sink({ code, severity, where: { file }, message, ...(hint ? { hint } : {}) });
 
   if (!pathExists(walDir)) {
-    readSnaps(options);
+    checkSnaps(options);
     found(
       'log.start',
       'fatal',
@@ -66,7 +65,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
   }
   const { segments, others } = listSegments(walDir);
   checkOtherNames(others, options, found);
-  const { snaps, names, unreadable } = readSnaps(options);
+  const { snaps, names, unreadable } = checkSnaps(options);
   if (segments.length === 0) {
     found(
       'log.start',
@@ -149,7 +148,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
 const RESTORE_TERM = 1;
 
 function checkSnapRecords({ wal, snaps }: WalScan, input: WalPaths, found: Found): void {
-  const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
+  const { records } = wal;
   for (const { name, term, index } of snaps) {
     const path = join(input.memberDir!, 'snap', name);
     const record = records.find((one) => one.index === index);
@@ -201,14 +200,14 @@ function reportUnreadable(
   }
 }
 
-function readSnaps({ input, sink, bytes }: WalCheckOptions): {
-  snaps: NamedSnap[];
+function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
+  snaps: Snap[];
   names: string[];
   unreadable: UnreadableSnap[];
 } {
   const directory = join(input.memberDir ?? input.walDir, 'snap');
   const names = input.memberDir === undefined ? [] : listNames(directory).reverse();
-  const snaps: NamedSnap[] = [];
+  const snaps: Snap[] = [];
   const unreadable: UnreadableSnap[] = [];
   for (const name of names) {
     const path = join(directory, name);
@@ -222,8 +221,8 @@ function readSnaps({ input, sink, bytes }: WalCheckOptions): {
     }
     bytes.push({ what: 'raft snapshots', bytes: size, status: 'checked' });
     try {
-      const { snapshot, store } = readSnap(path);
-      const { index, term, confState } = snapshot.metadata;
+      const snap = readCanonicalSnap(path);
+      const { index, term } = snap;
       if (index !== parsed.index || term !== parsed.term) {
         sink({
           code: 'snap.name',
@@ -232,7 +231,7 @@ function readSnaps({ input, sink, bytes }: WalCheckOptions): {
           message: `${name} holds term ${term}, index ${index}`,
         });
       }
-      snaps.push({ name, term, index, confState, store });
+      snaps.push(snap);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       unreadable.push({ index: parsed.index, finding: findingOf(error) });
@@ -241,15 +240,17 @@ function readSnaps({ input, sink, bytes }: WalCheckOptions): {
   return { snaps, names, unreadable };
 }
 
-function readSnap(path: string): { snapshot: Snapshot; store: DecodedV2Store } {
+/** Throws unless every byte of the file is as etcd writes it. */
+function readCanonicalSnap(path: string): Snap {
+  const snap = readSnap(path);
   using source = openFile(path);
-  const snapshot = readSnapFile(source);
   if (!isCanonical(envelope, readAt(source, 0, source.size))) {
     throw new CorruptError('snap.malformed', 'the envelope around the snapshot is not as etcd writes it', {
       where: { file: path, offset: 0 },
     });
   }
-  return { snapshot, store: decodeV2Store(snapshot.data ?? new Uint8Array(), { file: path }) };
+  if (snap.storeError) throw snap.storeError;
+  return snap;
 }
 
 function reportOther(name: string, path: string, sink: FindingSink): void {

@@ -40,14 +40,6 @@ export class ClusterLog {
   lastAccessChange = 0;
   /** Index of the last compaction request for each revision. */
   readonly compactions = new Map<number, number>();
-  /** Term of the entry passed to the constructor, if the WAL holds it. */
-  termAtIndex: number | undefined;
-  readonly #index: number | undefined;
-
-  /** If `index` is given, the term of the entry at that index is stored in `termAtIndex`. */
-  constructor(index?: number) {
-    this.#index = index;
-  }
 
   /** Processes the next WAL event. Throws `proto.malformed` for an entry that does not decode. */
   add(event: WalEvent): void {
@@ -62,11 +54,9 @@ export class ClusterLog {
     this.v2Indexes = this.v2Indexes.filter(isKept);
     this.customIndexes = this.customIndexes.filter(isKept);
     if (this.customIndexes.length === 0) this.firstCustom = undefined;
-    if (this.#index !== undefined && this.#index >= from) this.termAtIndex = undefined;
   }
 
-  #entry({ index, term, type, data, at }: WalEvent & { kind: 'entry' }): void {
-    if (index === this.#index) this.termAtIndex = term;
+  #entry({ index, type, data, at }: WalEvent & { kind: 'entry' }): void {
     if (type === ENTRY_TYPE.confChange) {
       const { context, ...change } = confChange.decode(data, at);
       this.events.push({

@@ -139,6 +139,11 @@ export class EffectiveWal {
     return this.reader.state?.commit ?? 0;
   }
 
+  /** All snapshot records in WAL order, including those that are not committed. */
+  get records(): WalSnapshot[] {
+    return this.reader.snapshots.map(({ snapshot }) => snapshot);
+  }
+
   /** The reason why the WAL alone does not hold the whole state; undefined if it is complete. */
   get whyIncomplete(): string | undefined {
     if (this.firstIndex > 1) return `the WAL begins at entry ${this.firstIndex}`;

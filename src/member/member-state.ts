@@ -1,20 +1,11 @@
 /** The data from a member's files that determines how a server starts from them. */
-import type { ConfState } from '../format/proto/raftpb.ts';
-import type { DecodedV2Store } from '../format/snap/v2store.ts';
 import type { SegmentName } from '../format/wal/name.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import type { ClusterLog } from './cluster-log.ts';
+import { EffectiveWal } from './effective-wal.ts';
+import type { Snap } from './snap-reader.ts';
 import { type SnapPoint, startOf } from './start.ts';
-
-/** A .snap file whose envelope decodes. */
-export interface Snap extends SnapPoint {
-  name: string;
-  /** Raft configuration at this snapshot. */
-  confState: Pick<ConfState, 'voters' | 'learners'>;
-  /** The v2 store; undefined if it does not decode. */
-  store: DecodedV2Store | undefined;
-}
 
 export interface MemberState {
   schema: SchemaState;
@@ -26,6 +17,8 @@ export interface MemberState {
   commit: number;
   /** Index of the last WAL entry. */
   lastIndex: number;
+  /** Term of the last entry that the database has applied, if the WAL holds it. */
+  appliedTerm?: number | undefined;
   /** The .snap files in descending order of their names, which is the order in which servers try them. */
   snaps: readonly Snap[];
   /** All names in snap/. */
@@ -53,4 +46,25 @@ export function snapAt(
   return snaps.find(
     (snap) => snap.index === index && records.some((one) => one.index === index && one.term === snap.term),
   );
+}
+
+/** Combines what was read from the database, the WAL and the snap directory. */
+export function memberStateOf(
+  schema: SchemaState,
+  wal: EffectiveWal,
+  { snaps, snapNames }: Pick<MemberState, 'snaps' | 'snapNames'>,
+): MemberState {
+  const { cluster: log, segments, records, commit, reader } = wal;
+  const appliedTerm = wal.termAt(schema.consistentIndex ?? 0);
+  return {
+    schema,
+    log,
+    segments,
+    records,
+    commit,
+    lastIndex: reader.lastIndex ?? 0,
+    appliedTerm,
+    snaps,
+    snapNames,
+  };
 }

@@ -9,7 +9,8 @@
 import { formatId } from '../format/ids.ts';
 import type { Member } from '../format/proto/member-json.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
-import { type MemberState, type Snap, snapAt, startIndex } from './member-state.ts';
+import { type MemberState, snapAt, startIndex } from './member-state.ts';
+import type { Snap } from './snap-reader.ts';
 import { replayMembership } from './v2-membership.ts';
 
 /** A member whose row is wrong or missing. */

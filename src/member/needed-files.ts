@@ -1,12 +1,10 @@
 /** Selects the snapshots and WAL segments that etcd reads when it starts from a member's database. */
-import { join } from 'node:path';
-import { listNames } from '../bytes/disk/directory.ts';
-import { openFile } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, type Finding } from '../errors.ts';
-import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
-import { WalReader, type Segment } from '../format/wal/reader.ts';
-import type { SnapPoint } from './start.ts';
+import type { Finding } from '../errors.ts';
+import type { Segment, WalEvent } from '../format/wal/reader.ts';
+import { EffectiveWal } from './effective-wal.ts';
+import { readSnapDirectory } from './snap-reader.ts';
+import { committedRecords, findStartSnap, receivedName, type SnapPoint } from './start.ts';
 
 /** The range of WAL entries, excluding overwritten ones. */
 export interface WalRange {
@@ -19,8 +17,7 @@ export interface WalRange {
 }
 
 /** Summary of a WAL. */
-export interface LogFacts {
-  reader: WalReader;
+export interface LogFacts extends Pick<EffectiveWal, 'reader' | 'records' | 'commit'> {
   range: WalRange | undefined;
   /** The first fatal finding. */
   damage: Finding | undefined;
@@ -35,17 +32,15 @@ export async function readLogFacts(segments: readonly Segment[], pacer: Pacer): 
   const findings = (finding: Finding): void => {
     if (finding.severity === 'fatal') damage ??= finding;
   };
-  const reader = new WalReader(segments, { findings });
   let firstTerm = 0;
-  for (const event of reader.events()) {
-    if (event.kind === 'entry' && event.index === reader.firstIndex) firstTerm = event.term;
-    if (pacer.isDue()) await pacer.yieldIfDue();
-  }
-  const { firstIndex, lastIndex, lastTerm, state } = reader;
-  const commit = state?.commit ?? 0;
+  const onEvent = (event: WalEvent): void => {
+    if (event.kind === 'entry') firstTerm ||= event.term;
+  };
+  const { reader, records, commit } = await EffectiveWal.scan(segments, { pacer, findings, onEvent });
+  const { firstIndex, lastIndex, lastTerm } = reader;
   const range =
     firstIndex === undefined ? undefined : { firstIndex, firstTerm, lastIndex: lastIndex!, lastTerm, commit };
-  return { reader, range, damage };
+  return { reader, records, commit, range, damage };
 }
 
 interface Place {
@@ -68,40 +63,18 @@ export interface BundledFiles {
  * the rest of the WAL.
  */
 export function chooseMemberFiles({ snapDir, segments, log, consistentIndex }: Place): BundledFiles {
-  const names = listNames(snapDir);
-  const commit = log.reader.state?.commit ?? 0;
-  const records = log.reader.snapshots.map(({ snapshot }) => snapshot).filter(({ index }) => index <= commit);
-  const isNamed = (name: string): boolean => {
-    const snap = parseSnapName(name);
-    if (!snap || !records.some(({ index, term }) => index === snap.index && term === snap.term)) return false;
-    // A snapshot that is newer than the database is usable only if the leader's `.snap.db` file is present.
-    const isReached = snap.index <= (consistentIndex ?? Infinity) || names.includes(receivedName(snap));
-    return isReached && isReadable(join(snapDir, name));
-  };
-  const name = names.findLast(isNamed);
-  const snap = name === undefined ? undefined : parseSnapName(name);
+  const { snaps, snapNames } = readSnapDirectory(snapDir);
+  // A snapshot that is newer than the database is usable only if the leader's `.snap.db` file is present.
+  const isReached = ({ index }: SnapPoint): boolean =>
+    index <= (consistentIndex ?? Infinity) || snapNames.includes(receivedName(index));
+  const snap = findStartSnap(snaps.filter(isReached), log);
   const begin = segments[0]?.index ?? 0;
-  const start = snap?.index ?? (begin === 0 ? 0 : (records.at(-1)?.index ?? begin));
+  const start = snap?.index ?? (begin === 0 ? 0 : (committedRecords(log).at(-1)?.index ?? begin));
   const from = Math.min(start, consistentIndex ?? start);
   const first = segments.findLastIndex((segment) => segment.index <= from);
-  const received = snap && snap.index > (consistentIndex ?? Infinity) ? [receivedName(snap)] : [];
+  const received = snap && snap.index > (consistentIndex ?? Infinity) ? [receivedName(snap.index)] : [];
   return {
-    snaps: [...(name === undefined ? [] : [name]), ...received].sort(),
+    snaps: [...(snap ? [snap.name] : []), ...received].sort(),
     segments: segments.slice(Math.max(0, first)),
   };
-}
-
-/** Returns the name of a database that was received from the leader to replace the current one. */
-const receivedName = ({ index }: SnapPoint): string => `${index.toString(16).padStart(16, '0')}.snap.db`;
-
-/** Returns whether a snapshot decodes. etcd skips damaged ones. */
-function isReadable(path: string): boolean {
-  using source = openFile(path);
-  try {
-    readSnapFile(source);
-    return true;
-  } catch (error) {
-    if (error instanceof CorruptError) return false;
-    throw error;
-  }
 }

@@ -2,21 +2,17 @@
 import { join } from 'node:path';
 import type { WarningLog } from '../bytes/disk/staging.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
+import { CorruptError, ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { type Member } from '../format/proto/member-json.ts';
-import type { HardState } from '../format/proto/raftpb.ts';
-import { parseSnapName } from '../format/snap/file.ts';
-import { listSegments, type WalEnd, WalReader, type Segment } from '../format/wal/reader.ts';
-import { openStoredRows } from '../store/backend/stored-rows.ts';
-import type { Database } from '../store/database.ts';
-import { readSmallRows } from '../store/schema/rows.ts';
-import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
-import { ClusterLog } from './cluster-log.ts';
-import type { MemberState } from './member-state.ts';
+import { listSegments, type Segment } from '../format/wal/reader.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { EffectiveWal } from './effective-wal.ts';
+import { type MemberState, memberStateOf } from './member-state.ts';
 import { clusterOf } from './membership.ts';
 import { type InputPaths } from './paths.ts';
-import { listSnapDir, readSnaps } from './snap-reader.ts';
+import { readDatabaseSchema } from './schema-reader.ts';
+import { readUsableSnaps } from './snap-reader.ts';
 import { replayMembership } from './v2-membership.ts';
 
 /** Paths of a member's files. */
@@ -26,35 +22,8 @@ export interface MigrationPaths {
   walDir: string;
 }
 
-/** A WAL that was read to its end and can be appended to. */
-export interface MemberWal {
-  segments: readonly Segment[];
-  /** Id of the member that wrote the WAL. */
-  nodeId: bigint;
-  state: HardState;
-  end: WalEnd;
-  cluster: ClusterLog;
-  lastIndex: number;
-  records: MemberState['records'];
-}
-
-/** Reads the small buckets. Throws `CorruptError` for the first row that does not decode. */
-export function readDatabaseSchema(path: string): SchemaState {
-  using stored = openStoredRows(path);
-  return decodeSchema(stored.schemaRows(), { file: path });
-}
-
-/** Reads the small buckets of an open database. Rows that do not decode are passed to `report`. */
-export function schemaOf({ bolt, path }: Database, report?: FindingSink): SchemaState {
-  return decodeSchema(readSmallRows(bolt), { file: path, ...(report ? { report } : {}) });
-}
-
 /** Reads the WAL. Throws on damage that would stop a server, but accepts a torn tail. */
-export async function readWal(
-  walDir: string,
-  consistentIndex: number | undefined,
-  pacer: Pacer,
-): Promise<MemberWal> {
+export async function readWal(walDir: string, pacer: Pacer): Promise<EffectiveWal> {
   const { segments } = listSegments(walDir);
   if (segments.length === 0) {
     throw new CorruptError('wal.sequence', `there are no segments in ${walDir}`, {
@@ -63,33 +32,16 @@ export async function readWal(
       upstream: 'failed to open wal: wal: file not found',
     });
   }
-  return readSegments(segments, consistentIndex, pacer);
+  return await readSegments(segments, pacer);
 }
 
-export async function readSegments(
-  segments: readonly Segment[],
-  consistentIndex: number | undefined,
-  pacer: Pacer,
-): Promise<MemberWal> {
-  const reader = new WalReader(segments);
-  const cluster = new ClusterLog(consistentIndex);
+/** Like {@link readWal}, for the given segments. */
+export async function readSegments(segments: readonly Segment[], pacer: Pacer): Promise<EffectiveWal> {
   try {
-    for (const event of reader.events()) {
-      cluster.add(event);
-      if (pacer.isDue()) await pacer.yieldIfDue();
-    }
+    return await EffectiveWal.scan(segments, { pacer });
   } catch (error) {
     throw error instanceof CorruptError ? unreadable(error) : error;
   }
-  return {
-    segments,
-    nodeId: reader.metadata!.nodeId,
-    state: reader.state ?? { term: 0, vote: 0n, commit: 0 },
-    end: reader.end!,
-    cluster,
-    lastIndex: reader.lastIndex ?? 0,
-    records: reader.snapshots.map(({ snapshot }) => snapshot),
-  };
 }
 
 function unreadable(error: CorruptError): CorruptError {
@@ -106,7 +58,7 @@ export async function readMember(
   paths: MigrationPaths,
   log: WarningLog,
   pacer: Pacer,
-): Promise<{ state: MemberState; log: MemberWal }> {
+): Promise<{ state: MemberState; wal: EffectiveWal }> {
   return readBeside(readDatabaseSchema(paths.database), paths, log, pacer);
 }
 
@@ -116,15 +68,9 @@ export async function readBeside(
   { walDir, snapDir }: Omit<MigrationPaths, 'database'>,
   log: WarningLog,
   pacer: Pacer,
-): Promise<{ state: MemberState; log: MemberWal }> {
-  const wal = await readWal(walDir, schema.consistentIndex, pacer);
-  const names = listSnapDir(snapDir);
-  const snapPaths = names.filter((name) => parseSnapName(name)).map((name) => join(snapDir, name));
-  const snaps = readSnaps(snapPaths, log);
-  const { cluster, segments, records, lastIndex } = wal;
-  const { commit } = wal.state;
-  const state = { schema, log: cluster, segments, records, commit, lastIndex, snaps, snapNames: names };
-  return { state, log: wal };
+): Promise<{ state: MemberState; wal: EffectiveWal }> {
+  const wal = await readWal(walDir, pacer);
+  return { state: memberStateOf(schema, wal, readUsableSnaps(snapDir, log)), wal };
 }
 
 /**

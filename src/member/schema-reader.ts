@@ -1,17 +1,31 @@
-/** Reads the metadata buckets of a database leniently. */
-import { CorruptError } from '../errors.ts';
+/** Reads the small buckets of a member's database: consistent index, members, versions, users and alarms. */
+import type { FindingSink } from '../errors.ts';
+import { BoltFile } from '../format/bolt/file.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { openStoredRows, schemaRows } from '../store/backend/stored-rows.ts';
 import { openDatabase } from '../store/database.ts';
 import { readSmallRows } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
 
-/** Reads the small buckets. Returns undefined if they are too damaged to read; `verify` reports that damage. */
-export function readSmallState(path: string): SchemaState | undefined {
-  const report = (): void => {};
-  using database = openDatabase(path, report);
-  try {
-    return decodeSchema(readSmallRows(database.bolt), { file: path, report });
-  } catch (error) {
-    if (error instanceof CorruptError) return undefined;
-    throw error;
-  }
+/** Reads the schema of a database on either engine. Throws `CorruptError` for the first row that does not decode. */
+export function readDatabaseSchema(path: string): SchemaState {
+  using stored = openStoredRows(path);
+  return decodeSchema(stored.schemaRows(), { file: path });
+}
+
+/** Reads what is left of the schema of a bbolt file. Throws if the file cannot be opened as a database. */
+export function readSchemaLeniently(path: string): SchemaState {
+  const ignore = (): void => {};
+  using database = openDatabase(path, ignore);
+  return schemaOfBolt(database.bolt, ignore);
+}
+
+/** Decodes the schema of an open file. A malformed row goes to `report`, or is thrown if there is none. */
+export function schemaOfBolt(bolt: BoltFile, report?: FindingSink): SchemaState {
+  return decodeSchema(readSmallRows(bolt), { file: bolt.source.name, ...(report && { report }) });
+}
+
+/** Like {@link schemaOfBolt}, for a view. `file` names it in messages. */
+export function schemaOfView(rows: BackendView, file: string, report?: FindingSink): SchemaState {
+  return decodeSchema(schemaRows(rows), { file, ...(report && { report }) });
 }

@@ -1,47 +1,81 @@
-/** Lists and reads the raft snapshots of a member. */
+/**
+ * Reads the raft snapshots of a member. etcd skips a .snap file that does not decode, and renames it. Nothing is
+ * renamed here.
+ */
 import { readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { openFile } from '../bytes/disk/source.ts';
 import type { WarningLog } from '../bytes/disk/staging.ts';
 import { CorruptError, ToolError } from '../errors.ts';
-import { readSnapFile } from '../format/snap/file.ts';
+import type { ConfState } from '../format/proto/raftpb.ts';
+import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { type DecodedV2Store, decodeV2Store } from '../format/snap/v2store.ts';
-import type { Snap } from './member-state.ts';
+import type { SnapPoint } from './start.ts';
 
-/**
- * Reads the .snap files, newest first. Skips a file that does not decode, as etcd does. Unlike etcd, this function does
- * not rename the file.
- */
-export function readSnaps(paths: readonly string[], log: WarningLog): Snap[] {
-  const snaps: Snap[] = [];
-  for (const path of paths) {
-    const name = path.slice(path.lastIndexOf('/') + 1);
-    using source = openFile(path);
+/** A .snap file whose envelope decodes. */
+export interface Snap extends SnapPoint {
+  name: string;
+  /** Raft configuration at this snapshot. */
+  confState: ConfState;
+  /** The v2 store; undefined if it does not decode. */
+  store: DecodedV2Store | undefined;
+  /** The reason why `store` is undefined. */
+  storeError?: ToolError;
+}
+
+export interface BrokenSnap {
+  name: string;
+  error: CorruptError;
+}
+
+/** The content of `member/snap`. All lists are in the order in which servers try them: newest name first. */
+export interface SnapDirectory {
+  snapNames: string[];
+  snaps: Snap[];
+  brokenSnaps: BrokenSnap[];
+}
+
+/** Reads one .snap file. Throws `CorruptError` if its envelope is damaged, and `io.` errors. */
+export function readSnap(path: string): Snap {
+  using source = openFile(path);
+  const { data = new Uint8Array(), metadata } = readSnapFile(source);
+  const snap = { ...metadata, name: basename(path) };
+  try {
+    return { ...snap, store: decodeV2Store(data, { file: path }) };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    return { ...snap, store: undefined, storeError: error };
+  }
+}
+
+/** Reads all .snap files of a directory. A missing directory is empty. Throws `io.` errors. */
+export function readSnapDirectory(snapDir: string): SnapDirectory {
+  const directory: SnapDirectory = { snapNames: listNames(snapDir).reverse(), snaps: [], brokenSnaps: [] };
+  for (const name of directory.snapNames.filter((one) => parseSnapName(one))) {
     try {
-      const { data = new Uint8Array(), metadata } = readSnapFile(source);
-      snaps.push({ ...metadata, name, store: readStore(data, path) });
+      directory.snaps.push(readSnap(join(snapDir, name)));
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
-      log.warn({ path, error: error.message }, 'a .snap file does not decode; servers skip it');
+      directory.brokenSnaps.push({ name, error });
     }
   }
-  return snaps;
+  return directory;
 }
 
-function readStore(data: Uint8Array, file: string): DecodedV2Store | undefined {
+/** Like {@link readSnapDirectory}, but logs each broken file, and throws `io.not-found` for a missing directory. */
+export function readUsableSnaps(snapDir: string, log: WarningLog): SnapDirectory {
   try {
-    return decodeV2Store(data, { file });
-  } catch (error) {
-    if (error instanceof ToolError) return undefined;
-    throw error;
-  }
-}
-
-/** Lists the snap directory, newest .snap file first. */
-export function listSnapDir(snapDir: string): string[] {
-  try {
-    return readdirSync(snapDir).sort().reverse();
+    readdirSync(snapDir);
   } catch (error) {
     throw ioError(error, { operation: 'open', path: snapDir });
   }
+  const directory = readSnapDirectory(snapDir);
+  for (const { name, error } of directory.brokenSnaps)
+    log.warn(
+      { path: join(snapDir, name), error: error.message },
+      'a .snap file does not decode; servers skip it',
+    );
+  return directory;
 }

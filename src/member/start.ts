@@ -41,13 +41,22 @@ export function startOf(version: Version, directory: Directory): Start {
 
 const BEGINNING: SnapPoint = { term: 0, index: 0 };
 
-function chooseSnap(version: Version, { records, commit, snaps }: Directory): SnapPoint {
-  const valid = records.filter(({ index }) => index <= commit || index === 0);
-  if (compareVersions(version, '3.7') >= 0) return valid.at(-1) ?? BEGINNING;
-  return (
-    snaps.find((snap) => valid.some(({ index, term }) => index === snap.index && term === snap.term)) ??
-    BEGINNING
-  );
+function chooseSnap(version: Version, directory: Directory): SnapPoint {
+  if (compareVersions(version, '3.7') >= 0) return committedRecords(directory).at(-1) ?? BEGINNING;
+  return findStartSnap(directory.snaps, directory) ?? BEGINNING;
+}
+
+type Recorded = Pick<Directory, 'records' | 'commit'>;
+
+/** Returns the snapshot records that a server may start from. */
+export function committedRecords({ records, commit }: Recorded): SnapPoint[] {
+  return records.filter(({ index }) => index <= commit);
+}
+
+/** Returns the first of the .snap files that has a committed record in the WAL. */
+export function findStartSnap<T extends SnapPoint>(snaps: readonly T[], wal: Recorded): T | undefined {
+  const records = committedRecords(wal);
+  return snaps.find((snap) => records.some(({ index, term }) => index === snap.index && term === snap.term));
 }
 
 function obstacleAt(index: number, directory: Directory): string | undefined {

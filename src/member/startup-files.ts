@@ -3,19 +3,16 @@
  * of the WAL that a server reads.
  */
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { listNames } from '../bytes/disk/directory.ts';
-import { openFile } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
-import { parseSnapName, readSnapFile } from '../format/snap/file.ts';
 import { chooseSegments } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
 import { EffectiveWal } from './effective-wal.ts';
 import type { MemberPaths } from './paths.ts';
-import { receivedName } from './start.ts';
+import { type BrokenSnap, readSnapDirectory, type Snap } from './snap-reader.ts';
+import { findStartSnap, receivedName } from './start.ts';
 
 /** Position at which to truncate a segment. */
 export interface Cut {
@@ -23,19 +20,6 @@ export interface Cut {
   offset: number;
   /** Description of the damage. */
   reason: string;
-}
-
-/** A readable raft snapshot. */
-export interface FoundSnap {
-  term: number;
-  index: number;
-  /** Ids of all voters and learners. */
-  memberIds: bigint[];
-}
-
-export interface BrokenSnap {
-  name: string;
-  error: CorruptError;
 }
 
 export interface MemberFiles {
@@ -53,7 +37,7 @@ export interface MemberFiles {
   /** The last segment. */
   last: Segment;
   /** The newest snapshot that etcd 3.6 or earlier would start from. */
-  snap: FoundSnap | undefined;
+  snap: Snap | undefined;
   /** File names in snap/. */
   snapNames: readonly string[];
   /** Unreadable raft snapshots and their errors. */
@@ -62,11 +46,10 @@ export interface MemberFiles {
 
 /** Reads the files. Throws `CorruptError` for damage, and `RefusedError` for a gap between database and WAL. */
 export async function readMemberFiles(paths: MemberPaths, pacer: Pacer): Promise<MemberFiles> {
-  const schema = existsSync(paths.database) ? readSchema(paths.database) : undefined;
+  const schema = existsSync(paths.database) ? readStartableSchema(paths.database) : undefined;
   const applied = schema?.consistentIndex ?? 0;
   const { segments } = listSegments(paths.walDir);
-  const snapNames = listNames(paths.snapDir);
-  const { snaps, brokenSnaps } = readSnaps(paths.snapDir, snapNames);
+  const { snaps, brokenSnaps, snapNames } = readSnapDirectory(paths.snapDir);
   const known = { applied, snaps, snapNames, walDir: paths.walDir };
   const { wal, snap } = await readTail(segments, known, pacer);
   const { file, offset, verdict, message = '' } = wal.reader.end!;
@@ -87,7 +70,7 @@ export async function readMemberFiles(paths: MemberPaths, pacer: Pacer): Promise
 }
 
 /** Reads and validates the database's metadata. */
-function readSchema(path: string): SchemaState {
+function readStartableSchema(path: string): SchemaState {
   using stored = openStoredRows(path);
   const schema = decodeSchema(stored.schemaRows(), { file: path });
   // Reject a database that has lost its `key` bucket. The backend would create an empty one and hide the data loss.
@@ -107,36 +90,16 @@ function readSchema(path: string): SchemaState {
   return schema;
 }
 
-/** Reads the raft snapshots, newest first, and separates out the unreadable ones. */
-function readSnaps(
-  snapDir: string,
-  names: readonly string[],
-): { snaps: FoundSnap[]; brokenSnaps: BrokenSnap[] } {
-  const snaps: FoundSnap[] = [];
-  const brokenSnaps: BrokenSnap[] = [];
-  for (const name of names.filter((one) => parseSnapName(one)).reverse()) {
-    try {
-      using source = openFile(join(snapDir, name));
-      const { index, term, confState } = readSnapFile(source).metadata;
-      snaps.push({ index, term, memberIds: [...confState.voters, ...confState.learners] });
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      brokenSnaps.push({ name, error });
-    }
-  }
-  return { snaps, brokenSnaps };
-}
-
 interface Known {
   applied: number;
-  snaps: readonly FoundSnap[];
+  snaps: readonly Snap[];
   snapNames: readonly string[];
   walDir: string;
 }
 
 interface ReadTail {
   wal: EffectiveWal;
-  snap: FoundSnap | undefined;
+  snap: Snap | undefined;
 }
 
 /** Reads the WAL, starting from the newest raft snapshot that is recorded in the WAL. */
@@ -152,10 +115,7 @@ async function readTail(
     const from = Math.min(reached, snap.index);
     if (segments[0]!.index > from) continue;
     const wal = await EffectiveWal.scan(chooseSegments(segments, from, walDir), { pacer });
-    const isNamed = wal.reader
-      .validSnapshots()
-      .some(({ index, term }) => index === snap.index && term === snap.term);
-    if (isNamed) return { wal, snap };
+    if (findStartSnap([snap], wal)) return { wal, snap };
   }
   const begin = segments[0]!.index;
   if (begin > applied) throw databaseBehind(applied, begin, walDir);

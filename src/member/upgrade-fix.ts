@@ -14,8 +14,9 @@ import type { V2Store } from '../format/snap/v2store.ts';
 import type { Edits } from '../store/rewrite.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../store/schema/buckets.ts';
 import { type MinorVersion, setRow } from '../store/schema/migrate.ts';
-import type { MemberState, Snap } from './member-state.ts';
+import type { MemberState } from './member-state.ts';
 import { clusterOf, describeDifferences, membershipDifferences } from './membership.ts';
+import type { Snap } from './snap-reader.ts';
 import type { SnapPoint } from './start.ts';
 import { clusterVersionFor } from './upgrade.ts';
 
@@ -82,7 +83,7 @@ function appliedPoint(member: MemberState): SnapPoint {
   if (!index || !term) {
     throw new RefusedError('migrate.blocked', 'the database does not record which WAL entry it applied last');
   }
-  const inLog = member.log.termAtIndex ?? member.records.findLast((record) => record.index === index)?.term;
+  const inLog = member.appliedTerm ?? member.records.findLast((record) => record.index === index)?.term;
   if (inLog === undefined) {
     throw new RefusedError(
       'migrate.blocked',
@@ -143,7 +144,7 @@ export function afterFix(target: MinorVersion, member: MemberState, fix: Fix): M
   const snap: Snap = {
     ...point,
     name,
-    confState: { voters, learners },
+    confState: { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false },
     store: { ...store, customPaths: [], currentIndex: 0 },
   };
   const others = member.snaps.filter((one) => one.name !== name);

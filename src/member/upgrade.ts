@@ -25,8 +25,9 @@ import {
 } from '../store/schema/migrate.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
-import { type MemberState, type Snap, snapAt, startIndex } from './member-state.ts';
+import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import { clusterOf, describeDifferences, learnersOf, membershipDifferences } from './membership.ts';
+import type { Snap } from './snap-reader.ts';
 
 export type ObstacleKind =
   | 'start'

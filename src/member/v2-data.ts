@@ -1,20 +1,9 @@
 /** Finds the keys of the v2 API in a member. They lie in its raft snapshot and its WAL, and no backup holds them. */
-import { join } from 'node:path';
 import type { WarningLog } from '../bytes/disk/staging.ts';
 import { ToolError } from '../errors.ts';
-import { parseSnapName } from '../format/snap/file.ts';
-import type { ClusterLog } from './cluster-log.ts';
 import type { EffectiveWal } from './effective-wal.ts';
-import type { Snap } from './member-state.ts';
-import { listSnapDir, readSnaps } from './snap-reader.ts';
-import type { SnapPoint } from './start.ts';
-
-interface WalSummary {
-  /** Snapshot records in WAL order. */
-  records: readonly SnapPoint[];
-  commit: number;
-  cluster: ClusterLog;
-}
+import { readUsableSnaps, type Snap } from './snap-reader.ts';
+import { findStartSnap } from './start.ts';
 
 export interface V2Data {
   /** The .snap file that a server starts from, if any. */
@@ -27,8 +16,8 @@ export interface V2Data {
 }
 
 /** Returns the v2 data of a member. Throws `snap.malformed` if the v2 store does not decode, and `io.` errors. */
-export function findV2Data(snapDir: string, wal: WalSummary, log: WarningLog): V2Data {
-  const snap = newestSnap(snapDir, wal, log);
+export function findV2Data(snapDir: string, wal: EffectiveWal, log: WarningLog): V2Data {
+  const snap = findStartSnap(readUsableSnaps(snapDir, log).snaps, wal);
   if (snap && !snap.store)
     throw new ToolError(
       'snap.malformed',
@@ -48,27 +37,9 @@ export function describeV2Keys(
   { name, snapDir, wal }: { name: string; snapDir: string; wal: EffectiveWal },
   log: WarningLog,
 ): string | undefined {
-  const records = wal.reader.snapshots.map(({ snapshot }) => snapshot);
-  const { storePaths, firstRequest } = findV2Data(
-    snapDir,
-    { records, commit: wal.commit, cluster: wal.cluster },
-    log,
-  );
+  const { storePaths, firstRequest } = findV2Data(snapDir, wal, log);
   const example = storePaths[0] ?? firstRequest;
   // A later request may have deleted the keys that the WAL names.
   const verb = storePaths.length > 0 ? 'has' : 'may have';
   return example && `${name} ${verb} keys of the v2 API (${example}), which a backup cannot hold`;
-}
-
-/** Returns the snapshot that a server starts from: the newest one with a committed record in the WAL. */
-function newestSnap(snapDir: string, { records, commit }: WalSummary, log: WarningLog): Snap | undefined {
-  const isRecorded = (name: string): boolean => {
-    const snap = parseSnapName(name);
-    return records.some(({ index, term }) => index === snap?.index && term === snap.term && index <= commit);
-  };
-  for (const name of listSnapDir(snapDir).filter(isRecorded)) {
-    const [snap] = readSnaps([join(snapDir, name)], log);
-    if (snap) return snap;
-  }
-  return undefined;
 }

@@ -3,21 +3,18 @@ import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { isFile, nearestExisting } from '../bytes/disk/directory.ts';
-import { commitAllNew, discard, freeSpace, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
-import { startSha256 } from '../bytes/hash/sha256.ts';
-import { humanizeBytes } from '../bytes/text/humanize.ts';
+import { commitAllNew, discard, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { RefusedError, UsageError } from '../errors.ts';
+import { UsageError } from '../errors.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
 import type { AffectedKey, Uncertainty, Loss } from '../recovery/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
-import { outputTo, whileSyncing, writeTrailer } from '../store/new-file.ts';
-import { BOLT_DRY_RUN, boltOutput, rewrite, viewSource } from '../store/rewrite.ts';
+import { viewSource } from '../store/rewrite.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
-import { assertBackupUndamaged } from './verify-staged.ts';
+import { writeBackup } from './write-backup.ts';
 
 export interface RecoverOptions extends RecoveryOptions {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
@@ -120,8 +117,10 @@ export async function recoverOpened(
     staged[staged.push(stageFile(disk, path, { mode: FILE_MODE })) - 1]!;
   try {
     if (options.output !== undefined) {
-      await assertSpaceFor(rows, options.output, recoveryInputs.sizeBytes, pacer);
-      report.backup = await writeBackup(rows, stage(options.output), recoveryInputs.sizeBytes, context);
+      const inputBytes = recoveryInputs.sizeBytes;
+      const content = { open: () => viewSource(rows, inputBytes), inputBytes };
+      const { sizeBytes, sha256 } = await writeBackup(content, stage(options.output), context);
+      report.backup = { path: options.output, sizeBytes, sha256 };
     }
     const losses = inputs.reduce((shown, input) => input.shown(shown), plan.losses);
     if (options.lost !== undefined) writeLost(losses, affectedKeys(), stage(options.lost));
@@ -147,44 +146,6 @@ function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[] {
     if (group.count++ < EXAMPLES_MAX) group.examples.push(key);
   }
   return [...groups.values()];
-}
-
-/** Throws `restore.space` unless the backup fits. Its exact size is computed only if the inputs would not fit. */
-async function assertSpaceFor(
-  rows: RecoveryPlan['rows'],
-  output: string,
-  inputBytes: number,
-  pacer: Pacer,
-): Promise<void> {
-  const freeBytes = freeSpace(dirname(output));
-  if (freeBytes >= 2 * inputBytes) return;
-  const { sizeBytes } = await rewrite(viewSource(rows, inputBytes), undefined, BOLT_DRY_RUN, pacer);
-  if (freeBytes >= sizeBytes) return;
-  const sizes = `${humanizeBytes(sizeBytes)} are needed, and ${humanizeBytes(freeBytes)} are free`;
-  throw new RefusedError('restore.space', `cannot write ${output}: ${sizes}`, {
-    hint: 'write to another disk',
-  });
-}
-
-/** Writes and verifies a backup. A worker computes the SHA-256 while the content is verified. */
-async function writeBackup(
-  rows: RecoveryPlan['rows'],
-  staged: StagedFile,
-  estimatedBytes: number,
-  context: Context,
-): Promise<NonNullable<RecoverReport['backup']>> {
-  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('writing') });
-  const written = await rewrite(
-    viewSource(rows, estimatedBytes),
-    undefined,
-    boltOutput(outputTo(staged.file)),
-    pacer,
-  );
-  using digest = startSha256({ path: staged.temporary, length: written.sizeBytes });
-  await whileSyncing(staged.file, () => assertBackupUndamaged(staged.temporary, context, written));
-  const sha256 = await digest.result;
-  writeTrailer(staged.file, sha256, written.sizeBytes);
-  return { path: staged.path, sizeBytes: written.sizeBytes + sha256.length, sha256 };
 }
 
 function writeLost(losses: readonly Loss[], keys: Iterable<AffectedKey>, staged: StagedFile): void {

@@ -5,10 +5,9 @@ import { checkAgreement } from '../check/agreement.ts';
 import { countWrites, flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
-import { schemaRows } from '../store/backend/stored-rows.ts';
+import { schemaOfView } from '../member/schema-reader.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
-import { decodeSchema } from '../store/schema/state.ts';
 import type { ReadableInputs } from './bases.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { RecoveryInputs } from './inputs/inputs.ts';
@@ -182,7 +181,7 @@ async function unexplainedDamage(
   );
   if (witness && salvaged.losses.length === 0 && !salvaged.isOpenEnded) {
     const file = databases[0]!.name;
-    const schema = decodeSchema(schemaRows(rows), { file });
+    const schema = schemaOfView(rows, file);
     await checkAgreement({
       file,
       rows,

@@ -6,12 +6,12 @@ import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
+import { schemaOfView } from '../member/schema-reader.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { schemaRows } from '../store/backend/stored-rows.ts';
 import { type Version } from '../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
-import { decodeSchema, schemaVersionOf } from '../store/schema/state.ts';
+import { schemaVersionOf } from '../store/schema/state.ts';
 import {
   findForeignWal,
   type BaseCandidate,
@@ -97,7 +97,7 @@ export async function planRecovery(
  * it.
  */
 function markOrigin({ base, rows, revision }: Attempt, until: string): void {
-  const schema = decodeSchema(schemaRows(rows), { file: base.path, report() {} });
+  const schema = schemaOfView(rows, base.path, () => {});
   const changes = [...(originOf(schema, base.revision)?.changes ?? []), `stopped at ${until}`];
   rows.put(
     'meta',

@@ -21,6 +21,7 @@ import type { EffectiveWal } from '../member/effective-wal.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import type { InputPaths } from '../member/paths.ts';
 import { assertContinues } from '../member/replay.ts';
+import { schemaOfBolt } from '../member/schema-reader.ts';
 import { receivedName } from '../member/start.ts';
 import { readUsableWal, type UsableWal } from '../member/wal-reading.ts';
 import {
@@ -31,8 +32,7 @@ import {
   openDatabase,
 } from '../store/database.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
-import { readSmallRows } from '../store/schema/rows.ts';
-import { decodeSchema, type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 
 /** The candidates, in the order in which they are tried. A received database is a `.snap.db` file from the leader. */
 export type BaseKind = 'database' | 'older meta page' | 'received database' | 'empty database';
@@ -114,7 +114,7 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
   let stored: SchemaState | undefined;
   const first = await attempt(() => {
     file = open(path);
-    stored = decodeSchema(readSmallRows(new BoltFile(file.source)), { file: path });
+    stored = schemaOfBolt(new BoltFile(file.source));
     return qualify('database', file, search);
   });
   const commit = stored?.consistentIndex ?? 0;

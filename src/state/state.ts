@@ -23,7 +23,8 @@ import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts';
-import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
+import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
+import { encodeRevision } from '../store/mvcc/record.ts';
 import { type Base, isDataError, openBase } from './base.ts';
 import { LenientView } from './lenient-view.ts';
 import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
@@ -252,7 +253,8 @@ async function openState(
       : (await import('./decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
   const compactRevision = Math.max(...[SCHEDULED_KEY, FINISHED_KEY].map((key) => markOf(rows, key, damage)));
   const current = Math.max(
-    log?.revision ?? lastRevision(database, damage),
+    log?.revision ??
+      lastRecordRevision(new BoltFile(database.source, { report: damage.add, isReread: true })),
     compactRevision,
     EMPTY_STORE_REVISION,
   );
@@ -281,8 +283,6 @@ async function openState(
   });
 }
 
-const EMPTY_STORE_REVISION = 1;
-
 function markOf(rows: BackendView, key: string, damage: Damage): number {
   const value = rows.get('meta', Buffer.from(key));
   try {
@@ -292,17 +292,6 @@ function markOf(rows: BackendView, key: string, damage: Damage): number {
     damage.add(findingOf(error));
     return -1;
   }
-}
-
-/** Returns the main revision of the last readable record, or 0 if there is none. */
-function lastRevision({ source }: Database<Source>, damage: Damage): number {
-  const bolt = new BoltFile(source, { report: damage.add, isReread: true });
-  const bucket = bolt.bucket('key');
-  const leaf = bucket && bolt.leaves(bucket, { direction: 'backward' }).next();
-  const record = new RecordView();
-  for (let i = (leaf?.count ?? 0) - 1; i >= 0; i--)
-    if (!record.decodeRevision(leaf!.bytes, leaf!.keyStart(i), leaf!.keySize(i))) return record.main;
-  return 0;
 }
 
 interface WithLog {

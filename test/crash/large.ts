@@ -13,7 +13,7 @@ import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
-import { newestRevision } from '../../src/ops/snapshot/restore/source.ts';
+import { newestRevision } from '../../src/store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import type { Version } from '../../src/store/schema/buckets.ts';
 import { sealed } from '../store/database-builder.ts';

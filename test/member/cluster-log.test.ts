@@ -18,7 +18,7 @@ const v2 = (method: string, path: string, val = ''): Uint8Array =>
   v2Request.encode({ id: 1n, method, path, val }, { zeros: 'write' });
 
 test('collects cluster entries and ignores all others', () => {
-  const log = new ClusterLog(3);
+  const log = new ClusterLog();
   add(log, 1, new Uint8Array());
   add(log, 2, v3({ put: { key: Buffer.from('a') } }));
   add(log, 3, v3({ clusterVersionSet: { ver: '3.6.0' } }));
@@ -35,7 +35,6 @@ test('collects cluster entries and ignores all others', () => {
     log.events.map(({ index, kind }) => `${index} ${kind}`),
     ['3 version', '4 downgrade', '5 downgrade', '6 attributes', '7 version-test', '8 change'],
   );
-  assert.equal(log.termAtIndex, 2);
 });
 
 test('converts known v2 requests, and marks the others as custom', () => {
@@ -57,14 +56,14 @@ test('converts known v2 requests, and marks the others as custom', () => {
 });
 
 test('drops the events of entries that a new leader replaces', () => {
-  const log = new ClusterLog(2);
+  const log = new ClusterLog();
   add(log, 1, v3({ clusterVersionSet: { ver: '3.5.0' } }));
   add(log, 2, v3({ clusterVersionSet: { ver: '3.6.0' } }));
   add(log, 3, v2('PUT', '/1/foo'));
   log.add({ kind: 'truncate', index: 2, at });
   assert.deepEqual(
-    [log.events.length, log.v2Indexes, log.customIndexes, log.firstCustom, log.termAtIndex],
-    [1, [], [], undefined, undefined],
+    [log.events.length, log.v2Indexes, log.customIndexes, log.firstCustom],
+    [1, [], [], undefined],
   );
 });
 

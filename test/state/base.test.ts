@@ -20,9 +20,11 @@ import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { receivedName } from '../../src/member/start.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
+import { recover } from '../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { type SaveReport, saveSnapshot } from '../../src/ops/snapshot/save.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import type { BaseKind } from '../../src/state/base.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { snapFile, unchangedTree } from '../check/directories.ts';
 import { runProgram } from '../cli/program.ts';
@@ -288,4 +290,23 @@ test('a file with a lost page: kv get names the lost revisions, and serve exits 
   const served = runProgram(['serve', '--snapshot', path]);
   assert.deepEqual([read.exitCode, served.exitCode], [3, 3]);
   assert.doesNotMatch(served.stderr, /serving/);
+});
+
+test('the planner of recover chooses the same base for one member', async (t) => {
+  const { member, older, newer } = await twoCommits(t);
+  const rootless = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
+  const receiving = await member.directory({ database: older, firstIndex: 33 });
+  writeFileSync(join(dirname(databasePath(receiving)), receivedName(32)), newer);
+  const directories: Record<BaseKind, string> = {
+    database: await member.directory({ database: older }),
+    'older meta page': await member.directory({ database: rootless, firstIndex: 20 }),
+    'received database': receiving,
+    'empty database': await member.directory({ database: Buffer.alloc(0) }),
+  };
+  for (const [kind, dataDir] of Object.entries(directories)) {
+    const saved = await save(dataDir);
+    const { base, revision } = await recover([dataDir], {}, plainContext());
+    assert.deepEqual([saved.base, base.kind], [kind, kind]);
+    assert.deepEqual([base.index, revision], [saved.from, saved.revision]);
+  }
 });

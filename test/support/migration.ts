@@ -2,8 +2,9 @@
 import { join } from 'node:path';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { type Log, plainContext } from '../../src/input/context.ts';
+import { EffectiveWal } from '../../src/member/effective-wal.ts';
 import type { MemberState } from '../../src/member/member-state.ts';
-import { type MemberWal, type MigrationPaths, readMember } from '../../src/member/reader.ts';
+import { type MigrationPaths, readMember } from '../../src/member/reader.ts';
 import { obstaclesTo } from '../../src/member/upgrade.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
@@ -27,7 +28,7 @@ export function runMigrate(
   return migrate(options, plainContext(log ? { log } : {}));
 }
 
-export function membersIn(dataDir: string): Promise<{ state: MemberState; log: MemberWal }> {
+export function membersIn(dataDir: string): Promise<{ state: MemberState; wal: EffectiveWal }> {
   return readMember(pathsOf(dataDir), plainContext().log, new Pacer());
 }
 

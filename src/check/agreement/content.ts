@@ -4,6 +4,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import type { ErrorCode, Finding } from '../../errors.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import {
   align,
@@ -13,7 +14,7 @@ import {
   type Difference,
   DIFFERENCES_MAX,
 } from './alignment.ts';
-import { findNewestRevision, keyOfChange, RevisionReader } from './revisions.ts';
+import { keyOfChange, RevisionReader } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import { differingPart, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
 

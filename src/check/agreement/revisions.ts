@@ -100,17 +100,3 @@ export class RevisionReader {
     return { first, revisions, buffer };
   }
 }
-
-/** Returns the main revision of the newest record, or `floor` if that is higher. */
-export function findNewestRevision(rows: BackendView, floor: number): number {
-  const hasRecordFrom = (revision: number): boolean => {
-    for (const _ of rows.scan('key', { from: encodeRevision(revision, 0) })) return true;
-    return false;
-  };
-  // A view cannot be scanned backwards, so the newest revision is found by an exponential search.
-  let newest = floor;
-  let step = 1;
-  while (Number.isSafeInteger(newest + step) && hasRecordFrom(newest + step)) step *= 2;
-  for (step /= 2; step >= 1; step /= 2) if (hasRecordFrom(newest + step)) newest += step;
-  return newest;
-}

@@ -16,7 +16,7 @@ import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { type InputPaths, recognise } from '../../member/paths.ts';
-import { readSmallState } from '../../member/schema-reader.ts';
+import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import { hashKV } from '../inspect/hashkv.ts';
 import { type GivenNames, withGivenNames } from './given-names.ts';
@@ -61,7 +61,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const { path, walDir, cuts, opened } = options;
   const input = opened?.files ?? recognise(path, { walDir });
   const pacer = new Pacer({ signal: context.signal });
-  const state = existsSync(input.database) ? readSmallState(input.database) : undefined;
+  const state = existsSync(input.database) ? readSchemaLeniently(input.database) : undefined;
   const { files, log } = await chooseFiles(input, state?.consistentIndex, pacer);
   // Large files are hashed on another thread while the check runs.
   const hashing = new Hashing(files, cuts);

@@ -3,7 +3,6 @@
  * copied up to its last complete record.
  */
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { extentChunks } from '../../bytes/disk/chunks.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
@@ -14,16 +13,16 @@ import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
 import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
+import { CHANGED, retryIfChanged } from '../../member/changing-files.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
-import { readSmallState } from '../../member/schema-reader.ts';
+import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { receiveBackup } from '../snapshot/fetch.ts';
 import type { BundleCut } from './manifest.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 /** Number of attempts to copy the WAL. A few are enough, because a server completes a record within milliseconds. */
-const TRIES = 10;
-const PAUSE_MS = 50;
+const TRIES = 15;
 
 /** Writes a server's backup to `path`. Removes the SHA-256 trailer unless `hasTrailer` is set. */
 export async function fetchDatabase(
@@ -61,19 +60,20 @@ export async function copyRunningMember(
   const database = join(to.snapDir, 'db');
   const memberId = readMemberId(listSegments(walDir).segments);
   await fetchDatabase({ ...server, memberId }, { path: database, hasTrailer: false }, context);
-  const consistentIndex = readSmallState(database)?.consistentIndex ?? 0;
-  for (let left = TRIES; ; left--) {
+  const consistentIndex = readSchemaLeniently(database).consistentIndex ?? 0;
+  const attempt = async (isLast: boolean): Promise<Map<string, BundleCut> | typeof CHANGED> => {
     try {
       disk.makeDirectory(to.walDir, DIRECTORY_MODE);
       return await copyLog({ snapDir, walDir }, to, consistentIndex, context);
     } catch (error) {
       // These errors can be transient: the running server may be writing a record, or may have purged a segment.
-      const mayPass = error instanceof CorruptError || (error as ToolError).code === 'io.not-found';
-      if (left <= 1 || !mayPass) throw error;
+      const isTransient = error instanceof CorruptError || (error as ToolError).code === 'io.not-found';
+      if (isLast || !isTransient) throw error;
       removeTree(disk, to.walDir);
-      await sleep(PAUSE_MS);
+      return CHANGED;
     }
-  }
+  };
+  return (await retryIfChanged(attempt, { tries: TRIES, signal: context.signal })) as Map<string, BundleCut>;
 }
 
 /** Returns the member id in the WAL's metadata. */
@@ -117,12 +117,9 @@ async function copyLog(
 }
 
 /** Throws unless the WAL is undamaged and reaches the entry `index`. */
-function assertReaches({ reader, damage }: LogFacts, index: number, walDir: string): void {
+function assertReaches({ reader, records, damage }: LogFacts, index: number, walDir: string): void {
   if (damage) throw new CorruptError(damage.code, damage.message, { where: damage.where });
-  const last = Math.max(
-    reader.lastIndex ?? 0,
-    highestIndex(reader.snapshots.map(({ snapshot }) => snapshot)),
-  );
+  const last = Math.max(reader.lastIndex ?? 0, highestIndex(records));
   if (last >= index) return;
   const message = `the database has applied entry ${index}, but the log in ${walDir} ends at ${last}`;
   throw new CorruptError('log.tail', message, {

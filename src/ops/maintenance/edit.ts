@@ -5,10 +5,9 @@
  * origin record keeps the WAL of the old history from being applied to it.
  */
 import { statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { Source } from '../../bytes/disk/source.ts';
-import { freeSpace, type StagedFile } from '../../bytes/disk/staging.ts';
-import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
+import { plural } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, restoreCommand } from '../../check/advice.ts';
@@ -22,6 +21,7 @@ import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { readFinalMembers } from '../../member/reader.ts';
+import { schemaOfView } from '../../member/schema-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import { type Base, openBase } from '../../state/base.ts';
 import { describeReplay, replayMember } from '../../state/member-replay.ts';
@@ -29,20 +29,17 @@ import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import { boltTarget } from '../../store/new-file.ts';
-import { BOLT_DRY_RUN, type RowSource, rewrite, viewSource } from '../../store/rewrite.ts';
+import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
-import { decodeSchema } from '../../store/schema/state.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
 import { recoverCommand } from '../recover-summary.ts';
 import { isDirectory } from '../snapshot/restore/directory.ts';
-import { assertBackupUndamaged } from '../verify-staged.ts';
+import { writeBackup } from '../write-backup.ts';
 import { type EditChanges, makeChanges } from './edit/changes.ts';
 import { checkedSource } from './rewrite/checked-copy.ts';
 
@@ -136,7 +133,10 @@ async function editOpened(
   original.assertUnchanged();
   let next: string | undefined;
   if (file && !isDryRun) {
-    await file.write((staged) => write({ original, source, sizeBytes, pacer }, staged, context));
+    await file.write(async (staged) => {
+      await writeBackup({ open: () => source, inputBytes: sizeBytes }, staged, context);
+      original.assertUnchanged();
+    });
     next = restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []);
   }
   const tookMs = performance.now() - began;
@@ -242,7 +242,7 @@ async function change(
 ): Promise<
   Pick<EditReport, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'appliedIndex' | 'revision'>
 > {
-  const schema = decodeSchema(schemaRows(rows), { file: source.name });
+  const schema = schemaOfView(rows, source.name);
   const keys = await MvccStore.open(rows, pacer);
   keys.pending?.finish();
   const applier = new Applier(rows, keys, { hasTerm: schema.term !== undefined });
@@ -272,29 +272,4 @@ async function change(
     appliedIndex: applier.consistentIndex,
     revision,
   };
-}
-
-interface WriteJob {
-  original: Original;
-  source: RowSource;
-  sizeBytes: number;
-  pacer: Pacer;
-}
-
-async function write(
-  { original, source, sizeBytes, pacer }: WriteJob,
-  staged: StagedFile,
-  context: Context,
-): Promise<void> {
-  const freeBytes = freeSpace(dirname(staged.path));
-  if (freeBytes < sizeBytes) {
-    const sizes = `${humanizeBytes(sizeBytes)} are needed, and ${humanizeBytes(freeBytes)} are free`;
-    throw new RefusedError('restore.space', `cannot write ${staged.path}: ${sizes}`, {
-      hint: 'write to another disk',
-    });
-  }
-  await rewrite(source, undefined, boltTarget(staged.file, { hasTrailer: true }), pacer);
-  staged.seal();
-  await assertBackupUndamaged(staged.temporary, context);
-  original.assertUnchanged();
 }

@@ -13,11 +13,12 @@ import { advised } from '../../check/advice.ts';
 import { checkAgreement, throwDamage } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
-import { listSegments, type Segment } from '../../format/wal/reader.ts';
+import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
 import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
 import { EffectiveWal } from '../../member/effective-wal.ts';
-import { type MemberWal, type MigrationPaths, readMember, readDatabaseSchema } from '../../member/reader.ts';
+import { type MigrationPaths, readMember } from '../../member/reader.ts';
+import { readDatabaseSchema } from '../../member/schema-reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import {
@@ -126,9 +127,9 @@ interface Job {
 async function migrateMember(job: Job, options: MigrateOptions, context: Context): Promise<void> {
   const { paths, report, pacer, from } = job;
   const { target, fixClusterVersion: isFixing = false, force: isForced = false, dataDir, walDir } = options;
-  const { state, log } = await readMember(paths, context.log, pacer);
-  await assertMemberAgrees(job, { schema: state.schema, segments: log.segments }, options);
-  const plan = planAll(state, log, { from, target, isFixing, isForced, dataDir, walDir });
+  const { state, wal } = await readMember(paths, context.log, pacer);
+  await assertMemberAgrees(job, { schema: state.schema, wal }, options);
+  const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
   report.steps = plan.steps;
   report.found = plan.found.map(({ message }) => message);
   report.fixes = plan.fix?.changes ?? [];
@@ -143,17 +144,16 @@ async function migrateMember(job: Job, options: MigrateOptions, context: Context
   pacer.check();
   removeLeftovers(context.disk, paths);
   if (plan.edits.size === 0 && !plan.fix) return;
-  await write(plan, job, log, options, context);
+  await write(plan, job, wal, options, context);
   logDone(plan, options.target, context);
 }
 
 /** Throws if database and WAL disagree. With `force` the disagreement becomes a note. */
 async function assertMemberAgrees(
   { paths, report, pacer }: Job,
-  { schema, segments }: { schema: SchemaState; segments: readonly Segment[] },
+  { schema, wal }: { schema: SchemaState; wal: EffectiveWal },
   { dataDir, walDir, force }: MigrateOptions,
 ): Promise<void> {
-  const wal = await EffectiveWal.scan(segments, { pacer });
   using stored = openStoredRows(paths.database);
   try {
     const sink: FindingSink = force ? ({ message }) => report.notes.push(message) : throwDamage;
@@ -200,7 +200,7 @@ function assertUnlocked(path: string): void {
 async function write(
   plan: MigrationPlan,
   job: Job,
-  log: MemberWal,
+  log: EffectiveWal,
   options: MigrateOptions,
   context: Context,
 ): Promise<void> {

@@ -49,8 +49,7 @@ async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {
       hint: 'use --wal-dir if the WAL is elsewhere',
     });
   }
-  const log = await readSegments(segments, undefined, pacer);
-  const wal = { ...log, commit: log.state.commit };
+  const wal = await readSegments(segments, pacer);
   const { snap, ...report } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context.log);
   // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.
   if (snap) chooseSegments(segments, snap.index, walDir);

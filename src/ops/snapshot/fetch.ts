@@ -11,7 +11,7 @@ import { IncomingBackup } from '../../format/backup/incoming.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import { OutputFile } from '../output-file.ts';
-import { assertBackupUndamaged } from '../verify-staged.ts';
+import { assertBackupUndamaged } from '../write-backup.ts';
 
 export type { EndpointOptions };
 

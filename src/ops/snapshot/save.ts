@@ -2,7 +2,6 @@
  * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
-import type { StagedFile } from '../../bytes/disk/staging.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
@@ -13,11 +12,10 @@ import { openInput, type OpenedInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { type Base, openBase } from '../../state/base.ts';
 import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
-import { boltTarget } from '../../store/new-file.ts';
-import { boltSource, type Edits, rewrite } from '../../store/rewrite.ts';
+import { boltSource } from '../../store/rewrite.ts';
 import type { Version } from '../../store/schema/buckets.ts';
 import { OutputFile } from '../output-file.ts';
-import { assertBackupUndamaged } from '../verify-staged.ts';
+import { writeBackup, type WrittenBackup } from '../write-backup.ts';
 
 export interface SaveOptions {
   /** The data directory or the member directory. */
@@ -36,13 +34,9 @@ export interface SaveOptions {
   acceptsLoss?: boolean | undefined;
 }
 
-export interface SaveReport extends MemberReplay {
+export interface SaveReport extends MemberReplay, WrittenBackup {
   path: string;
   output: string;
-  sizeBytes: number;
-  /** CRC-32C over all buckets, as printed by `snapshot status`. */
-  hash: number;
-  sha256: Uint8Array;
   tookMs: number;
 }
 
@@ -72,8 +66,18 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     using base = await openBase(input.files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer });
     const { rows, replay } = await replayMember(base, { ...options, pacer });
     if (!options.acceptsLoss) assertNoLoss(base, replay, dataDir);
-    const job = { base, edits: rows.edits(), pacer };
-    const written = await file.write((staged) => write(job, staged, context));
+    const { source } = base.database;
+    // A BoltFile that reads a page for the second time reports a duplicate reference.
+    const content = {
+      open: () => boltSource(new BoltFile(source)),
+      edits: rows.edits(),
+      inputBytes: source.size,
+    };
+    const written = await file.write(async (staged) => {
+      const backup = await writeBackup(content, staged, context);
+      base.assertUnchanged();
+      return backup;
+    });
     return { ...replay, ...written, path: dataDir, output, tookMs: performance.now() - began };
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
@@ -90,26 +94,4 @@ function assertNoLoss({ loss }: Base, { skippedWriteCount }: MemberReplay, dataD
     `its last ${plural(skippedWriteCount, 'write')} may not be committed`,
     '--keep-tail applies the whole WAL; --accept-loss saves only what is known to be committed',
   );
-}
-
-interface WriteJob {
-  base: Base;
-  edits: Edits;
-  pacer: Pacer;
-}
-
-async function write(
-  { base, edits, pacer }: WriteJob,
-  staged: StagedFile,
-  context: Context,
-): Promise<Pick<SaveReport, 'sizeBytes' | 'hash' | 'sha256'>> {
-  // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
-  const bolt = new BoltFile(base.database.source);
-  const target = boltTarget(staged.file, { hasTrailer: true });
-  const { sizeBytes, hash, sha256 } = await rewrite(boltSource(bolt), edits, target, pacer);
-  staged.seal();
-  // Verifying the replayed history also detects damage in the WAL.
-  await assertBackupUndamaged(staged.temporary, context);
-  base.assertUnchanged();
-  return { sizeBytes: sizeBytes + sha256!.length, hash, sha256: sha256! };
 }

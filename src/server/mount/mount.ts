@@ -9,7 +9,6 @@ import { makeTemporaryDirectory } from '../../bytes/disk/temporary-directory.ts'
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
-import { findNewestRevision } from '../../check/agreement/revisions.ts';
 import { checkSize } from '../../check/database.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import { checkDigest, readBackup } from '../../format/backup/trailer.ts';
@@ -24,6 +23,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
+import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { knownVersion, type Version } from '../../store/schema/buckets.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';

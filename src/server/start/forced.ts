@@ -84,7 +84,9 @@ export function changesToOneMember(
 ): EntryBody[] {
   const self = wal.reader.metadata!.nodeId;
   const rows = applier.cluster.members().map(({ id }) => id);
-  const ids = [...new Set([...rows, ...(snap?.memberIds ?? [])])].sort(ascending);
+  const ids = [
+    ...new Set([...rows, ...(snap?.confState.voters ?? []), ...(snap?.confState.learners ?? [])]),
+  ].sort(ascending);
   const others = ids.filter((id) => id !== self).map((id) => entries.leaving(id));
   if (rows.includes(self)) return others;
   const member = { id: self, peerUrls: [UNKNOWN_PEER_URL], isLearner: false, name: '', clientUrls: [] };

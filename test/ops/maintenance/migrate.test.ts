@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { identityOf, writersOf } from '../../../src/bytes/disk/open-file-holders.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { readDatabaseSchema } from '../../../src/member/reader.ts';
+import { readDatabaseSchema } from '../../../src/member/schema-reader.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../../src/ops/maintenance/migrate/plan.ts';
 import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
@@ -85,11 +85,11 @@ for (const [from, to] of DOWN) {
     const hash = await hashOf(dataDir);
     const report = await run(dataDir, to, { fixClusterVersion: true });
     assert.equal(report.fixes.length, 2);
-    const { state, log } = await membersIn(dataDir);
+    const { state, wal } = await membersIn(dataDir);
     const { storageVersion, clusterVersion, consistentIndex, term } = state.schema;
     assert.deepEqual([storageVersion, clusterVersion], [to === '3.5' ? undefined : `${to}.0`, `${to}.0`]);
     assert.deepEqual(
-      [log.end.verdict, state.records.at(-1)?.index, state.snaps[0]?.index],
+      [wal.reader.end!.verdict, state.records.at(-1)?.index, state.snaps[0]?.index],
       ['preallocated', consistentIndex, consistentIndex],
     );
     assert.deepEqual([state.snaps[0]?.term, state.snaps[0]?.store?.clusterVersion], [term, `${to}.0`]);
@@ -298,6 +298,6 @@ test('truncates a torn tail as a server would', async (t) => {
   );
   truncateSync(file, offset + 1000);
   await run(dataDir, '3.5', { fixClusterVersion: true });
-  const { log } = await membersIn(dataDir);
-  assert.deepEqual([log.end.verdict, log.lastIndex], ['end', 33]);
+  const { wal } = await membersIn(dataDir);
+  assert.deepEqual([wal.reader.end!.verdict, wal.lastIndex], ['end', 33]);
 });

@@ -6,11 +6,11 @@ import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { readFinalMembers } from '../../../member/reader.ts';
+import { schemaOfBolt } from '../../../member/schema-reader.ts';
 import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
-import { BUCKETS } from '../../../store/schema/buckets.ts';
-import { readRows } from '../../../store/schema/rows.ts';
-import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
+import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
+import { type SchemaState, schemaVersionOf } from '../../../store/schema/state.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
 /** A position in the raft log. */
@@ -96,8 +96,6 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
 /** Opens the database of a member; the caller closes it. */
 export type OpenMember = (member: ComparedMember) => Database;
 
-const EMPTY_STORE_REVISION = 1;
-
 const errorOf = ({ code, message, where, hint }: Finding): ToolError =>
   new ToolError(code, message, { where, ...(hint ? { hint } : {}) });
 
@@ -111,10 +109,8 @@ function readStored(path: string): Stored | undefined {
   using database = openDatabase(path, () => {});
   try {
     const { bolt } = database;
-    const small = BUCKETS.filter((name) => name !== 'key' && name !== 'lease');
-    const rows = new Map(small.map((name) => [name, readRows(bolt, name)]));
     return {
-      schema: decodeSchema(rows, { file: path, report: () => {} }),
+      schema: schemaOfBolt(bolt, () => {}),
       compactRevision: compactRevisionOf(readMarks(bolt)),
     };
   } catch (error) {

@@ -6,7 +6,7 @@ import { Pacer } from '../../../bytes/work/pacer.ts';
 import { advised } from '../../../check/advice.ts';
 import { type Finding, type FindingSink, ToolError } from '../../../errors.ts';
 import type { BoltFile } from '../../../format/bolt/file.ts';
-import { openStill } from '../../../input/consistent-copy.ts';
+import { openConsistent } from '../../../input/consistent-copy.ts';
 import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { assertUnchanged, type Database } from '../../../store/database.ts';
@@ -58,7 +58,7 @@ export async function readOpenedDatabase<T>(
     if (waiting.push(finding) >= WAITING_MAX) release();
   };
   const { signal } = context;
-  using database: Database = await openStill(input.database, { signal, report: hold });
+  using database: Database = await openConsistent(input.database, { signal, report: hold });
   try {
     damage.forEach(hold);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.(label) });

@@ -10,12 +10,11 @@ import type { RangeRequest } from '../../../format/proto/rpcpb.ts';
 import { listSegments } from '../../../format/wal/reader.ts';
 import type { Context } from '../../../input/context.ts';
 import { walOwnerOf } from '../../../member/identity.ts';
+import { schemaOfView } from '../../../member/schema-reader.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { planOf, type RangePlan } from '../../../store/apply/range-plan.ts';
-import { schemaRows } from '../../../store/backend/stored-rows.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../../store/mvcc/store.ts';
-import { decodeSchema } from '../../../store/schema/state.ts';
 import { type Order, OrderedKeys } from './ordered.ts';
 import type { ShownKey } from './shown-key.ts';
 import { ValueReader } from './value-reader.ts';
@@ -127,7 +126,7 @@ export function headerOf(
   { rows, input, databaseName, newestRevision }: State,
   report: FindingSink,
 ): ResponseHeader {
-  const { members } = decodeSchema(schemaRows(rows), { file: databaseName, report });
+  const { members } = schemaOfView(rows, databaseName, report);
   const segments = input.walDir === undefined ? [] : listSegments(input.walDir).segments;
   const ids = members.map(({ id }) => id);
   return { ...walOwnerOf(rows, ids, segments), revision: newestRevision };

@@ -3,15 +3,16 @@
  * member is checked as of the moment its database was read. Later changes are ignored.
  */
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, type FindingSink, ToolError } from '../../../errors.ts';
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { CHANGED, retryIfChanged } from '../../../member/changing-files.ts';
 import type { MemberState } from '../../../member/member-state.ts';
 import { type InputPaths } from '../../../member/paths.ts';
-import { readBeside, schemaOf } from '../../../member/reader.ts';
+import { readBeside } from '../../../member/reader.ts';
+import { schemaOfBolt } from '../../../member/schema-reader.ts';
 import { changedWhileRead, hasChanged, openDatabase } from '../../../store/database.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 
@@ -33,53 +34,40 @@ export interface UpgradeInput {
  * commits every 100 ms and reading the metadata takes only a few milliseconds.
  */
 const TRIES = 25;
-const PAUSE_MS = 15;
 
 /**
  * Reads the input and retries if it changes during the read. Throws `backup.changing` if it changes during every
  * attempt. Also throws if the input is unreadable.
  */
 export async function readUpgradeInput(input: OpenedInput, report: FindingSink): Promise<UpgradeInput> {
-  const { context } = input;
-  for (let left = TRIES; ; left--) {
-    const found: Finding[] = [];
-    const read = await readOnce(input, found, left > 1);
-    if (read) {
-      for (const finding of found) report(finding);
-      return read;
-    }
-    await sleep(((TRIES - left) % 5) * PAUSE_MS, undefined, context.signal ? { signal: context.signal } : {});
-  }
+  const { signal } = input.context;
+  const read = await retryIfChanged((isLast) => readOnce(input, isLast), { tries: TRIES, signal });
+  if (read === CHANGED) throw changedWhileRead({ source: { name: input.files.database } });
+  for (const finding of read.found) report(finding);
+  return read;
 }
 
-/**
- * Makes one attempt to read the input. If the input changes meanwhile, the findings may be false. In that case, returns
- * undefined if `canRepeat` is set, and throws otherwise.
- */
 async function readOnce(
   opened: OpenedInput,
-  found: Finding[],
-  canRepeat: boolean,
-): Promise<UpgradeInput | undefined> {
+  isLast: boolean,
+): Promise<(UpgradeInput & { found: Finding[] }) | typeof CHANGED> {
+  const found: Finding[] = [];
   const { files: input, context } = opened;
   const isRunning = opened.isLocked();
   const fingerprint = isRunning ? undefined : opened.fingerprint();
   const report: FindingSink = (finding) => void found.push(finding);
   using database = openDatabase(input.database, report);
-  const moved = (): undefined => {
-    if (!canRepeat) throw changedWhileRead(database);
-  };
   try {
-    const schema = schemaOf(database, report);
-    if (hasChanged(database)) return moved();
+    const schema = schemaOfBolt(database.bolt, report);
+    if (hasChanged(database)) return CHANGED;
     const member = await readMemberState(input, schema, isRunning, context);
-    const isStill =
+    const isUnchanged =
       fingerprint === undefined || (opened.fingerprint() === fingerprint && !hasChanged(database));
     // Retry after an error from a running member, because it may be writing a WAL record or purging old files.
-    if (!isStill || (isRunning && canRepeat && member instanceof ToolError)) return moved();
-    return { input, isRunning, schema, sizeBytes: database.bolt.sizeBytes, member };
+    if (!isUnchanged || (isRunning && !isLast && member instanceof ToolError)) return CHANGED;
+    return { input, isRunning, schema, sizeBytes: database.bolt.sizeBytes, member, found };
   } catch (error) {
-    if (error instanceof CorruptError && hasChanged(database)) return moved();
+    if (error instanceof CorruptError && hasChanged(database)) return CHANGED;
     throw error;
   }
 }
@@ -94,8 +82,8 @@ async function readMemberState(
   const pacer = new Pacer({ signal, progress: progress?.('reading the WAL') });
   try {
     const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
-    const { state, log: wal } = await readBeside(schema, paths, log, pacer);
-    return { state: isRunning ? asOfDatabase(state) : state, nodeId: wal.nodeId };
+    const { state, wal } = await readBeside(schema, paths, log, pacer);
+    return { state: isRunning ? asOfDatabase(state) : state, nodeId: wal.reader.metadata!.nodeId };
   } catch (error) {
     if (error instanceof ToolError && error.code !== 'interrupted') return error;
     throw error;

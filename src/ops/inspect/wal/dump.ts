@@ -3,16 +3,14 @@
  * entries are skipped. The command can also list every raw record. Memory use does not grow with the size of the WAL.
  */
 import { join } from 'node:path';
-import { listNames } from '../../../bytes/disk/directory.ts';
-import { openFile } from '../../../bytes/disk/source.ts';
-import { CorruptError, findingOf, type FindingSink } from '../../../errors.ts';
+import { findingOf, type FindingSink } from '../../../errors.ts';
 import type { Metadata } from '../../../format/proto/memberpb.ts';
-import type { HardState, SnapshotMetadata } from '../../../format/proto/raftpb.ts';
-import { parseSnapName, readSnapFile } from '../../../format/snap/file.ts';
+import type { HardState } from '../../../format/proto/raftpb.ts';
 import type { Position } from '../../../format/wal/reader.ts';
 import type { WalRecord } from '../../../format/wal/segment.ts';
 import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
+import { readSnap, readSnapDirectory, type Snap } from '../../../member/snap-reader.ts';
 import { EntriesInForce } from './effective-entries.ts';
 import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
 import { entryIndexOf, type RecordContent, recordContent } from './record.ts';
@@ -40,7 +38,7 @@ export interface WalDumpOptions extends LogOptions, WalRange {
 /** Summary that precedes the entries. */
 export interface DumpHead {
   /** Starting snapshot, or undefined if there is none or `startIndex` is set. */
-  snapshot: SnapshotMetadata | undefined;
+  snapshot: Snap | undefined;
   metadata: Metadata | undefined;
   state: HardState | undefined;
   /** Number of entries in the range, before filtering by type. */
@@ -123,24 +121,15 @@ function from(log: OpenWal, after: number): OpenWal {
 function startingSnapshot(
   snapDir: string | undefined,
   { snapshot, findings }: WalDumpOptions,
-): SnapshotMetadata | undefined {
+): Snap | undefined {
   if (snapDir === undefined) return undefined;
-  if (snapshot !== undefined) return readMetadata(join(snapDir, snapshot));
-  const names = listNames(snapDir).filter((name) => parseSnapName(name));
-  for (const name of names.reverse()) {
-    try {
-      return readMetadata(join(snapDir, name));
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      findings(findingOf(error));
-    }
-  }
-  return undefined;
-}
-
-function readMetadata(path: string): SnapshotMetadata {
-  using source = openFile(path);
-  return readSnapFile(source).metadata;
+  if (snapshot !== undefined) return readSnap(join(snapDir, snapshot));
+  const {
+    snaps: [newest],
+    brokenSnaps,
+  } = readSnapDirectory(snapDir);
+  for (const { name, error } of brokenSnaps) if (name > (newest?.name ?? '')) findings(findingOf(error));
+  return newest;
 }
 
 /** A raw record. Its bytes are valid until the next record is read. */

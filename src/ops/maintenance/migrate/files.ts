@@ -10,7 +10,9 @@ import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { encodeSnapFile, formatSnapName } from '../../../format/snap/file.ts';
 import { encodeV2Store } from '../../../format/snap/v2store.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
-import { type MemberWal, readSegments } from '../../../member/reader.ts';
+import { EffectiveWal } from '../../../member/effective-wal.ts';
+import { readSegments } from '../../../member/reader.ts';
+import { committedRecords } from '../../../member/start.ts';
 import type { Fix } from '../../../member/upgrade-fix.ts';
 import { assertUnchanged, openDatabase } from '../../../store/database.ts';
 import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../../store/new-file.ts';
@@ -86,12 +88,13 @@ export function stageSnap(
 /** Stages a copy of the last segment, with the records of a fix after its last intact record. Reads the WAL back. */
 export async function stageSegment(
   disk: Disk,
-  log: MemberWal,
+  log: EffectiveWal,
   fix: Fix,
   target: MinorVersion,
   pacer: Pacer,
 ): Promise<StagedFile> {
-  const { segments, end } = log;
+  const { segments } = log;
+  const end = log.reader.end!;
   const zeros = zerosOf(target);
   const last = segments.at(-1)!;
   using source = openFile(last.path);
@@ -105,7 +108,7 @@ export async function stageSegment(
     const verdict = end.verdict === 'torn' ? 'end' : end.verdict;
     const writer = SegmentWriter.append(disk, temporary, { ...end, verdict, zeros });
     try {
-      if (fix.commit !== undefined) writer.state({ ...log.state, commit: fix.commit });
+      if (fix.commit !== undefined) writer.state({ ...log.reader.state!, commit: fix.commit });
       if (fix.needsRecord)
         writer.snapshot({ ...fix.point, confState: { voters: fix.voters, learners: fix.learners } });
     } catch (error) {
@@ -114,10 +117,10 @@ export async function stageSegment(
     }
     writer.close();
     const copy = { ...last, path: temporary, open: (): Source => openFile(temporary) };
-    const read = await readSegments([...segments.slice(0, -1), copy], undefined, pacer);
-    const record = read.records.findLast(({ index }) => index <= read.state.commit);
+    const read = await readSegments([...segments.slice(0, -1), copy], pacer);
+    const record = committedRecords(read).at(-1);
     const hasRecord = record?.index === fix.point.index && record.term === fix.point.term;
-    if (!hasRecord || read.lastIndex !== log.lastIndex || read.end.verdict === 'torn')
+    if (!hasRecord || read.lastIndex !== log.lastIndex || read.reader.end!.verdict === 'torn')
       throw readBackMismatch(temporary, 'migrate.failed');
     return staged;
   } catch (error) {

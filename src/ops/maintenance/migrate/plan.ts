@@ -2,8 +2,8 @@
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../../errors.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
+import { EffectiveWal } from '../../../member/effective-wal.ts';
 import type { MemberState } from '../../../member/member-state.ts';
-import type { MemberWal } from '../../../member/reader.ts';
 import { afterFix, type Fix, planFix } from '../../../member/upgrade-fix.ts';
 import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../../member/upgrade.ts';
 import type { Edits } from '../../../store/rewrite.ts';
@@ -72,7 +72,7 @@ export function parseTarget(text: string): MinorVersion {
  * Plans a migration. Throws `migrate.unsupported` or `migrate.blocked` if it is unsafe and not forced. Throws
  * `migrate.diverges`, even if forced, if the member would differ from its peers.
  */
-export function planAll(state: MemberState, log: MemberWal, options: PlanOptions): MigrationPlan {
+export function planAll(state: MemberState, log: EffectiveWal, options: PlanOptions): MigrationPlan {
   const { target, isFixing, isForced } = options;
   const found = obstaclesTo(target, state);
   // An earlier fix may have been killed before it replaced the database. The member then has no obstacle, but the
@@ -119,7 +119,8 @@ function clusterHint({ dataDir, walDir, from, target }: PlanOptions): string {
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
-function fixFor(target: MinorVersion, state: MemberState, { nodeId, end }: MemberWal): Fix {
+function fixFor(target: MinorVersion, state: MemberState, { reader }: EffectiveWal): Fix {
+  const [{ nodeId }, end] = [reader.metadata!, reader.end!];
   if (end.intactAfter > 0) {
     throw new CorruptError(
       'wal.torn',
@@ -175,7 +176,7 @@ function blockedBy(remaining: readonly Obstacle[], { target }: PlanOptions): Ref
 
 interface Situation {
   state: MemberState;
-  log: MemberWal;
+  log: EffectiveWal;
   options: PlanOptions;
 }
 

@@ -12,8 +12,8 @@ import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { isDataError, openBase } from '../../../state/base.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
+import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
-import { newestRevision } from './source.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;

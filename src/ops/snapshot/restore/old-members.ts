@@ -7,7 +7,8 @@ import type { Member } from '../../../format/proto/member-json.ts';
 import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
-import { readDatabaseSchema, readFinalMembers } from '../../../member/reader.ts';
+import { readFinalMembers } from '../../../member/reader.ts';
+import { readDatabaseSchema } from '../../../member/schema-reader.ts';
 import { isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 

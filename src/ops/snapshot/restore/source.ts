@@ -4,12 +4,9 @@ import { FileSource, type Source } from '../../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../../bytes/hash/sha256.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../../../errors.ts';
 import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
-import { BoltFile, type Bucket } from '../../../format/bolt/file.ts';
-import { TREE_DEPTH_MAX } from '../../../format/bolt/layout.ts';
-import { Page } from '../../../format/bolt/page.ts';
+import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Database } from '../../../store/database.ts';
-import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
-import { RecordView } from '../../../store/mvcc/record.ts';
+import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
 import type { Version } from '../../../store/schema/buckets.ts';
 import { readSmallRows, type Row } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
@@ -144,45 +141,4 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
     );
   }
   return { rows, state, version, revision: newestRevision(bolt) };
-}
-
-/**
- * Returns the revision that a server would continue from. etcdutl considers only the records and ignores the compaction
- * revision, so its revision bump starts too low if a compaction has deleted the newest record.
- */
-export function newestRevision(bolt: BoltFile): number {
-  const bucket = bolt.bucket('key');
-  const key = bucket && lastKey(bolt, bucket);
-  const compacted = compactRevisionOf(readMarks(bolt));
-  if (!key) return Math.max(0, compacted);
-  const record = new RecordView();
-  const problem = record.decodeRevision(key, 0, key.length);
-  if (problem)
-    throw new CorruptError('mvcc.revision-key', problem, {
-      where: { file: bolt.source.name, field: 'bucket key' },
-    });
-  return Math.max(record.main, compacted);
-}
-
-function lastKey(bolt: BoltFile, bucket: Bucket): Uint8Array | undefined {
-  const leaf = bucket.inline ?? lastLeaf(bolt, bucket.root, 0);
-  return leaf && leaf.count > 0 ? leaf.key(leaf.count - 1) : undefined;
-}
-
-/** Returns the last non-empty leaf. */
-function lastLeaf(bolt: BoltFile, id: number, depth: number): Page | undefined {
-  const page = new Page();
-  bolt.pages.load(id, page);
-  if (page.isLeaf) return page.count > 0 ? page.detach() : undefined;
-  if (!page.isBranch || depth > TREE_DEPTH_MAX) {
-    throw new CorruptError('bolt.page.flags', `page ${id} is not a usable branch or leaf`, {
-      where: { file: bolt.source.name, offset: page.offset, unit: `page ${id}` },
-    });
-  }
-  const branch = page.detach();
-  for (let i = branch.count - 1; i >= 0; i--) {
-    const leaf = lastLeaf(bolt, branch.childId(i), depth + 1);
-    if (leaf) return leaf;
-  }
-  return undefined;
 }

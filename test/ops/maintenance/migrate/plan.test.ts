@@ -6,7 +6,7 @@ import { confChange } from '../../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../../src/format/proto/v2pb.ts';
 import { plainContext } from '../../../../src/input/context.ts';
-import { readDatabaseSchema } from '../../../../src/member/reader.ts';
+import { readDatabaseSchema } from '../../../../src/member/schema-reader.ts';
 import { checkUpgrade } from '../../../../src/ops/inspect/upgrade/check.ts';
 import { parseTarget } from '../../../../src/ops/maintenance/migrate/plan.ts';
 import type { Version } from '../../../../src/store/schema/buckets.ts';
@@ -112,13 +112,13 @@ test('rejects a database that does not match the WAL', async (t) => {
   term.writeBigUInt64BE(9n);
   await editRows(dataDir, 'meta', { term });
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), {
-    code: 'log.tail',
+    code: 'wal.tail',
     message: /of term 9, but in the WAL it has term 2/,
   });
   term.writeBigUInt64BE(999n);
   await editRows(dataDir, 'meta', { consistent_index: term });
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), {
-    code: 'log.tail',
+    code: 'wal.tail',
     message: /applied entry 999, but the WAL ends at/,
   });
 });
@@ -131,12 +131,12 @@ test('v2 requests and unapplied entries block 3.7', async (t) => {
   });
   const before = endOf(join(dataDir, 'member', 'wal'));
   await run(dataDir, '3.7', { fixClusterVersion: true });
-  const { state, log } = await membersIn(dataDir);
+  const { state, wal } = await membersIn(dataDir);
   assert.deepEqual(
-    [state.records.at(-1)?.index, state.lastIndex, log.nodeId],
+    [state.records.at(-1)?.index, state.lastIndex, wal.reader.metadata!.nodeId],
     [17, 61, state.schema.members[0]!.id],
   );
-  assert.ok(log.end.offset > before.offset);
+  assert.ok(wal.end.offset > before.offset);
 });
 
 test('drops v2 data only on request', async (t) => {

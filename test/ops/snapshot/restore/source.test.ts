@@ -19,8 +19,8 @@ import type { BoltTransaction } from '../../../../src/format/bolt/transaction.ts
 import { editBolt } from '../../../../src/format/bolt/tx.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
-import { newestRevision } from '../../../../src/ops/snapshot/restore/source.ts';
 import { encodeMark } from '../../../../src/store/mvcc/marks.ts';
+import { newestRevision } from '../../../../src/store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../../../../src/store/mvcc/record.ts';
 import { fixture } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { assertBackupUndamaged } from '../../src/ops/verify-staged.ts';
+import { assertBackupUndamaged } from '../../src/ops/write-backup.ts';
 import { readBack } from '../../src/store/rewrite.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 
