@@ -1,7 +1,8 @@
 /** The library API: the functions that the commands call, with their option and result types. */
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
-export type { Layer, VerifyReport, Verdict } from './check/report.ts';
+export { type Advice, adviceText } from './check/advice.ts';
+export type { Facts, Layer, VerifyReport, Verdict } from './check/report.ts';
 export { plainContext, type Context, type Log } from './input/context.ts';
 export { snapshotStatus, type StatusReport } from './ops/snapshot/status.ts';
 export { verifySnapshot, type VerifySnapshotOptions } from './ops/snapshot/verify.ts';

@@ -309,3 +309,35 @@ test('every generator in a test uses the seed of the run', () => {
     ),
   );
 });
+
+/** Code that reads the text of an error, a finding or a report. */
+const READS_TEXT =
+  /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:includes|startsWith|endsWith|match|search|indexOf)\(|\.(?:test|exec)\((?:\w+\??\.)?(?:message|hint|reason|code)\)|\b(?:message|hint) [!=]== ['"`][^'"`]|\bcode\??\.startsWith\(/;
+
+/** Files that read texts which are not ours, or that only avoid printing a location twice. */
+const TEXT_READERS: Record<string, string> = {
+  'client/': "etcd's and Node's error texts",
+  'cli/ctl/': "etcd's error texts",
+  'server/services/concurrency.ts': "etcd's error texts",
+  'server/backend/level-database.ts': "LevelDB's error texts",
+  'server/tls/tls-layer.ts': "Node's error codes",
+  'server/transport/': "Node's error codes and texts",
+  'format/archive/zip-parts.ts': "yauzl's error texts",
+  'cli/exit.ts': 'repeated location',
+  'cli/print/verify.ts': 'repeated location',
+  'cli/serve/log.ts': 'repeated location',
+};
+
+test('no code decides on the text of a message or a hint, or on the prefix of a code', () => {
+  const checked = SOURCES.filter(
+    ({ path }) => !Object.keys(TEXT_READERS).some((start) => path.startsWith(start)),
+  );
+  assertNone(
+    checked.flatMap(({ path, text }) =>
+      text
+        .split('\n')
+        .filter((line) => READS_TEXT.test(line))
+        .map((line) => `${path}: ${line.trim()}`),
+    ),
+  );
+});

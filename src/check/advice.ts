@@ -1,6 +1,130 @@
-/** Commands that hints and reports suggest: to report all damage, to show what is left, and to restore. */
+/** The next step after a check, as data and in words, and the commands that hints suggest. */
+import { plural } from '../bytes/text/humanize.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import { CorruptError } from '../errors.ts';
+
+/** The next step that needs no recovery. */
+export type AdvisedStep =
+  | { kind: keyof typeof PLAIN_STEPS }
+  | { kind: 'restore'; path: string; hasDigest: boolean }
+  | { kind: 'defrag' | 'fetch-again' | 'convert' | 'check-all-layers'; path: string }
+  /** The hint of the error that ended the check. */
+  | { kind: 'hint'; hint: string };
+
+/** A run of `recover`, and the reason for it. */
+export interface RecoverAdvice {
+  reason: keyof typeof RECOVER_REASONS | 'planned';
+  /** The input: a path, or a placeholder for one. */
+  path: string;
+  walDir?: string | undefined;
+  output: string;
+  /** Outcome of the planned recovery. Each loss is a sentence, which can name keys. */
+  plan?: { revision: number; losses: string[]; alternative: keyof typeof ALTERNATIVES };
+}
+
+/** The next step after a check. */
+export interface Advice {
+  /** Absent if `recover` is the only step. */
+  step?: AdvisedStep;
+  recover?: RecoverAdvice;
+}
+
+const PLAIN_STEPS = {
+  start: 'a server can start from it',
+  'do-not-start': 'do not start a server on it',
+  'check-directory': 'the WAL is intact; pass the data directory to check whether a server can start',
+  'other-backup': 'use another backup if you have one',
+  'other-input': 'use another backup or another member',
+  'save-running': 'etcd is writing to it: take a backup with etcdctl snapshot save',
+  'check-path': 'the path does not exist: check it',
+  'check-command': 'nothing was checked: see the output of the command',
+};
+
+/** The words between the step and the `recover` command. */
+const RECOVER_REASONS = {
+  'after-step': ' && ',
+  'other-files': '; to recover from other files: ',
+  alternative: '; or write a new backup from it: ',
+  'search-pages': '; to search this one for records: ',
+  damage: '; to save what is left: ',
+  'unpack-first': 'if you trust the file, unpack it with another tool, then run: ',
+  'needs-backup': 'it cannot be recovered on its own; add a backup or another member: ',
+};
+
+const ALTERNATIVES = {
+  none: '',
+  defrag: 'only the freelist is damaged, which etcdkit defrag repairs in place; ',
+  'replace-member': 'if the cluster still has a quorum, replace this member; otherwise ',
+};
+
+/** Words, or a command to copy. */
+export type AdvicePart = string | { command: string };
+
+/** Returns the advice in words. With `hidesLosses`, the result names no key. */
+export function adviceParts({ step, recover }: Advice, { hidesLosses = false } = {}): AdvicePart[] {
+  const parts = step ? stepParts(step) : [];
+  if (!recover) return parts;
+  const { reason, path, walDir, output, plan } = recover;
+  const backup = reason === 'needs-backup' ? ' BACKUP' : '';
+  const command = `${recoverCommand(path, walDir)}${backup} -o ${pathArgument(output)}`;
+  return [
+    ...parts,
+    reason === 'planned' ? planText(plan!, hidesLosses) : RECOVER_REASONS[reason],
+    { command },
+  ];
+}
+
+/** Returns the advice as one line. */
+export function adviceText(advice: Advice): string {
+  return adviceParts(advice)
+    .map((part) => (typeof part === 'string' ? part : part.command))
+    .join('');
+}
+
+function stepParts(step: AdvisedStep): AdvicePart[] {
+  if (step.kind === 'hint') return [step.hint];
+  if (!('path' in step)) return [PLAIN_STEPS[step.kind]];
+  const file = pathArgument(step.path);
+  const restore = restoreCommand(step.path);
+  const unsealed = `${restore} --skip-hash-check`;
+  const steps: Record<typeof step.kind, [words: string, command: string]> = {
+    restore:
+      step.kind === 'restore' && step.hasDigest
+        ? ['can be restored', restore]
+        : ['has no SHA-256, but can be restored', unsealed],
+    defrag: [
+      'only the freelist is damaged and no key is affected; repair it',
+      `etcdkit defrag ${file} -o NEW`,
+    ],
+    'fetch-again': [
+      'every key is present, but no SHA-256 confirms the values; fetch the file again, or run',
+      unsealed,
+    ],
+    convert: [
+      'all of it can be read; etcd starts from it once it is converted',
+      `etcdkit convert ${file} --to bolt -o NEW`,
+    ],
+    'check-all-layers': [
+      'no damage in the checked layers; to check all of them',
+      `etcdkit snapshot verify ${file}`,
+    ],
+  };
+  const [words, command] = steps[step.kind];
+  return [`${words}: `, { command }];
+}
+
+function planText(
+  { revision, losses, alternative }: NonNullable<RecoverAdvice['plan']>,
+  hidesLosses: boolean,
+): string {
+  const [loss, ...more] = losses;
+  const rest = more.length > 0 ? `; ${plural(more.length, 'more problem')}` : '';
+  const promise =
+    loss === undefined
+      ? `everything up to revision ${revision} is recoverable`
+      : `the data up to revision ${revision} is recoverable in part${hidesLosses ? '' : ` (${loss}${rest})`}`;
+  return `${ALTERNATIVES[alternative]}${promise}: `;
+}
 
 /** Returns a copy of the error with a hint that suggests running `snapshot verify` on `path`. */
 export function withVerify(error: CorruptError, path: string, cause: unknown, walDir?: string): CorruptError {
@@ -26,4 +150,9 @@ export function digestHint(path: string): string {
 export function restoreCommand(path: string, old: readonly string[] = []): string {
   const flags = old.map((one) => ` --old-data-dir ${pathArgument(one)}`).join('');
   return `etcdkit restore ${pathArgument(path)} --all-members out${flags}`;
+}
+
+/** Returns the command that prints the plan for an input. */
+export function recoverCommand(path: string, walDir: string | undefined): string {
+  return `etcdkit recover ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`;
 }

@@ -4,7 +4,7 @@
  */
 import type { Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, type Finding, type FindingSink, findingOf } from '../errors.ts';
+import { affectedBy, CorruptError, findingOf, type FindingSink } from '../errors.ts';
 import type { BoltFile, Bucket } from '../format/bolt/file.ts';
 import { checkFreelist } from '../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
@@ -60,13 +60,12 @@ export interface DatabaseWalkOptions {
   rowHash?: RowHash | undefined;
 }
 
-const isContent = (finding: Finding): boolean => finding.code.startsWith('mvcc.');
-
 /** Returns a sink that routes each finding to its layer. Pass it to `BoltFile` as `report`. */
 export function splitByLayer(sinks: DatabaseSinks): FindingSink {
   return (finding) => {
-    if (finding.code.startsWith('schema.')) sinks.schema?.(finding);
-    else if (isContent(finding)) sinks.content?.(finding);
+    const affected = affectedBy(finding);
+    if (affected === 'schema') sinks.schema?.(finding);
+    else if (affected === 'records') sinks.content?.(finding);
     else sinks.pages(finding);
   };
 }
@@ -136,7 +135,7 @@ function reportSequence(bolt: BoltFile, bucket: Bucket, sinks: DatabaseSinks): v
   sinks.pages({
     code: 'bolt.bucket',
     severity: 'lossy',
-    where: { file: bolt.source.name, unit: `page ${bucket.pageId}`, field: `bucket ${bucket.label}` },
+    where: { file: bolt.source.name, page: bucket.pageId, bucket: bucket.label },
     message: `bucket ${bucket.label} has sequence ${bucket.sequence}, but etcd never sets one`,
   });
 }

@@ -6,7 +6,7 @@
  * about 60 bytes of memory per user key.
  */
 import { readAt } from '../bytes/disk/source.ts';
-import { showBytes } from '../bytes/memory/order.ts';
+import { latin1, showBytes } from '../bytes/memory/order.ts';
 import type { ErrorCode, Severity } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE } from '../format/bolt/layout.ts';
@@ -124,7 +124,10 @@ export class HistoryCheck {
   }
 
   #found(code: ErrorCode, page: Page, message: string, at: number, severity: Severity = 'lossy'): void {
-    this.#bolt.checker.found(code, page, message, at - page.start, severity);
+    const { keyStart, keyEnd } = this.#record;
+    const key =
+      code === 'mvcc.history' || code === 'mvcc.tombstone' ? latin1(page.bytes, keyStart, keyEnd) : undefined;
+    this.#bolt.checker.found(code, page, message, at - page.start, { severity, key });
   }
 
   /** Checks that no main or sub revision is missing above the last compaction. */

@@ -1,18 +1,10 @@
 /** Decides whether findings and reports amount to damage. The outcome determines the exit code. */
-import type { Finding } from '../errors.ts';
+import { type Finding, isInaccessible } from '../errors.ts';
+import { isDirectoryKind } from '../member/paths.ts';
 import type { VerifyReport } from './report.ts';
 
 /** Result of a check. `failed` means that the data could not be checked. */
 export type CheckOutcome = 'good' | 'damage' | 'failed';
-
-/** Codes of findings that leave the data unchecked, because the input is unavailable or ambiguous. */
-const INCONCLUSIVE_CODES = new Set([
-  'kind.several',
-  'bundle.nested',
-  'bundle.compression',
-  'bundle.package',
-  'bundle.command',
-]);
 
 /** Returns whether a finding is more than a note. */
 export function countsAsDamage({ severity }: Pick<Finding, 'severity'>): boolean {
@@ -29,13 +21,9 @@ export function worstOutcome(reports: readonly VerifyReport[]): CheckOutcome {
 
 function isDamaged(report: VerifyReport): boolean {
   if (report.verdict !== 'UNREADABLE') return report.verdict === 'DAMAGED';
-  return lacksDatabase(report) || !report.findings.some(isInconclusive);
-}
-
-function isInconclusive({ code }: Finding): boolean {
-  return code.startsWith('io.') || INCONCLUSIVE_CODES.has(code);
+  return lacksDatabase(report) || !report.findings.some(isInaccessible);
 }
 
 function lacksDatabase({ kind, findings }: VerifyReport): boolean {
-  return kind.endsWith(' directory') && findings.every(({ code }) => code === 'io.not-found');
+  return isDirectoryKind(kind) && findings.every(({ code }) => code === 'io.not-found');
 }

@@ -1,10 +1,12 @@
 /** The report of verify: findings by layer, an account of all bytes, and a verdict. */
 import type { Finding, FindingSink, Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
+import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { InputKind } from '../member/paths.ts';
 import type { Version } from '../store/schema/buckets.ts';
 import type { Origin } from '../store/schema/origin.ts';
+import type { Advice } from './advice.ts';
 
 /** Layers in the order in which they are checked. */
 export const LAYERS = ['file', 'pages', 'content', 'schema', 'log'] as const;
@@ -33,6 +35,42 @@ export interface StartReport {
   obstacle?: string;
 }
 
+/** Statistics of an input. A value is absent if it was not read, or if damage makes it unknown. */
+export interface Facts {
+  storageVersion?: string;
+  clusterVersion?: string;
+  consistentIndex?: number;
+  term?: number;
+  pageSize?: number;
+  /** Id of the last bbolt transaction, in decimal. */
+  txid?: string;
+  members?: number;
+  leases?: number;
+  /** Also absent if the store was never compacted. */
+  compactRevision?: number;
+  /** Revision of the newest record. */
+  revision?: number;
+  /** Number of live keys. */
+  keys?: number;
+  records?: number;
+  tombstones?: number;
+  valueBytes?: number;
+  revisionsAboveCompaction?: number;
+  /** Number of those revisions that were compared with the WAL. */
+  revisionsCompared?: number;
+  keysCompared?: 'all' | 'above compaction';
+  /** Ids in the WAL's metadata, in hex. */
+  memberId?: string;
+  clusterId?: string;
+  logEntries?: number;
+  logFirstIndex?: number;
+  logLastIndex?: number;
+  logLastTerm?: number;
+  logCommit?: number;
+  logEnd?: WalEnd['verdict'];
+  raftSnapshots?: number;
+}
+
 export interface VerifyReport {
   path: string;
   kind: InputKind | 'unknown';
@@ -45,14 +83,12 @@ export interface VerifyReport {
   bytes: ByteLine[];
   /** Size of the whole input in bytes; the sum of `bytes`. */
   totalBytes: number;
-  /** Statistics of a readable input, keyed by the names that etcd uses for them. */
-  facts: Record<string, string | number>;
+  facts: Facts;
   /** Set only for a backup that etcdkit derived from another input. */
   origin?: Origin;
   /** For a directory: where each etcd version would start, or why it cannot. */
   starts: StartReport[];
-  /** Next step for the operator. */
-  next: string;
+  next: Advice;
   /** Set only if the input was compared with a running cluster. */
   cluster?: ClusterMatch;
 }

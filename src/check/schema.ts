@@ -1,11 +1,19 @@
 /** The schema layer of verify: required buckets, fields of `meta`, membership, alarms, users, versions. */
+import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
 import type { ErrorCode, FindingSink, Severity, Where } from '../errors.ts';
 import { role, user, type User } from '../format/proto/authpb.ts';
 import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
-import { BUCKETS, CLUSTER_VERSION, DOWNGRADE, META_FIELDS, VERSIONS } from '../store/schema/buckets.ts';
+import {
+  type BucketName,
+  BUCKETS,
+  CLUSTER_VERSION,
+  DOWNGRADE,
+  META_FIELDS,
+  VERSIONS,
+} from '../store/schema/buckets.ts';
 import { isBeforeStorageVersion, parseVersion } from '../store/schema/migrate.ts';
 import { ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
@@ -23,7 +31,7 @@ type Report = (
   code: ErrorCode,
   severity: Severity,
   message: string,
-  at?: string | Where,
+  at?: BucketName | Where,
   hint?: string,
 ) => void;
 
@@ -32,7 +40,7 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   const file = walk.bolt.source.name;
   const state = decodeSchema(walk.rows, { file, report: sink });
   const report: Report = (code, severity, message, at, hint) => {
-    const where = { file, ...(typeof at === 'string' ? { field: at } : at) };
+    const where = { file, ...(typeof at === 'string' ? { bucket: at } : at) };
     sink({ code, severity, where, message, ...(hint ? { hint } : {}) });
   };
 
@@ -56,7 +64,7 @@ function checkBuckets(walk: DatabaseWalk, report: Report): void {
   for (const name of BUCKETS) {
     if (present.has(name)) continue;
     const severity = ESSENTIAL.has(name) ? 'fatal' : 'lossy';
-    const where = { unit: `page ${walk.bolt.live.root}`, field: `bucket ${name}` };
+    const where = { page: walk.bolt.live.root, bucket: name };
     report(
       'schema.bucket',
       severity,
@@ -66,7 +74,7 @@ function checkBuckets(walk: DatabaseWalk, report: Report): void {
   }
   for (const { label, pageId } of walk.bolt.buckets()) {
     if ((BUCKETS as readonly string[]).includes(label)) continue;
-    const where = { unit: `page ${pageId}`, field: `bucket ${label}` };
+    const where = { page: pageId, bucket: label };
     report('schema.bucket', 'lossy', `bucket ${JSON.stringify(label)} is not an etcd bucket`, where);
   }
   const known: Array<[string, readonly string[]]> = [
@@ -79,13 +87,12 @@ function checkBuckets(walk: DatabaseWalk, report: Report): void {
       const name = Buffer.from(row.key).toString('latin1');
       if (fields.includes(name)) continue;
       const message = `bucket ${bucket} holds ${JSON.stringify(name)}, which no known version writes`;
-      report('schema.meta', 'lossy', message, { ...placeOf(row), field: `bucket ${bucket}` });
+      report('schema.meta', 'lossy', message, { ...placeOf(row), bucket });
     }
   }
 }
 
 function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void {
-  const field = 'bucket meta';
   const version = schemaVersionOf(state);
   const has = (key: string): boolean =>
     (walk.rows.get('meta') ?? []).some((row) => Buffer.from(row.key).toString('latin1') === key);
@@ -94,7 +101,7 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
     // index only when keys or users change.
     const isNew = walk.history?.recordCount === 0 && (state.authRevision ?? 1) === 1;
     const message = isNew ? 'no entry was applied yet' : 'a server would apply its whole WAL again';
-    report('schema.meta', isNew ? 'note' : 'lossy', `consistent_index is missing: ${message}`, field);
+    report('schema.meta', isNew ? 'note' : 'lossy', `consistent_index is missing: ${message}`, 'meta');
   }
   if (state.storageVersion !== undefined) {
     if (!version)
@@ -102,21 +109,21 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
         'schema.version',
         'lossy',
         `storage version ${state.storageVersion} is not known to this build`,
-        field,
+        'meta',
       );
     // A server that is killed before it applies its first entry has written the version, but no term.
     if (!has('term') && has('consistent_index'))
-      report('schema.meta', 'lossy', 'term is missing although the storage version is written', field);
+      report('schema.meta', 'lossy', 'term is missing although the storage version is written', 'meta');
   } else if (version === '3.4') {
     report(
       'schema.version',
       'note',
       'written by etcd 3.4, or by a 3.5 that never committed: no term is stored',
-      field,
+      'meta',
     );
   }
   if (state.term !== undefined && state.term < 1)
-    report('schema.meta', 'lossy', `term is ${state.term}`, field);
+    report('schema.meta', 'lossy', `term is ${state.term}`, 'meta');
 }
 
 const hex = (id: bigint): string => id.toString(16);
@@ -129,7 +136,7 @@ function checkMembership(state: SchemaState, report: Report): void {
       'schema.membership',
       'note',
       'no members are stored: before 3.5, etcd keeps them in the WAL and the .snap files',
-      'bucket members',
+      'members',
     );
   for (const id of removedMembers) {
     if (!ids.includes(id)) continue;
@@ -137,7 +144,7 @@ function checkMembership(state: SchemaState, report: Report): void {
       'schema.membership',
       'note',
       `member ${hex(id)} is listed and also marked as removed (a zombie member)`,
-      'bucket members_removed',
+      'members_removed',
     );
   }
   const seen = new Map<string, bigint>();
@@ -149,7 +156,7 @@ function checkMembership(state: SchemaState, report: Report): void {
           'schema.membership',
           'note',
           `members ${hex(other)} and ${hex(member.id)} share the peer URL ${url}`,
-          'bucket members',
+          'members',
         );
       seen.set(url, member.id);
     }
@@ -159,7 +166,7 @@ function checkMembership(state: SchemaState, report: Report): void {
   const isEqual = voters.length === ids.length && voters.every((id) => ids.includes(id));
   if (isEqual) return;
   const message = `confState lists ${voters.map(hex).join(', ') || 'no members'}, but the members are ${ids.map(hex).join(', ')}: stale, as after every restore by etcdutl`;
-  report('schema.conf-state', 'note', message, 'bucket meta, key confState');
+  report('schema.conf-state', 'note', message, { bucket: 'meta', field: 'key confState' });
 }
 
 /** Checks that at least one member is a voter. */
@@ -169,7 +176,7 @@ function checkVoters({ members, storageVersion }: SchemaState, report: Report): 
   // read the member rows.
   const severity = storageVersion === undefined ? 'note' : 'lossy';
   const message = `every member (${members.map(({ id }) => hex(id)).join(', ')}) is marked as a learner: etcd 3.6 and later find no voter in the database`;
-  report('schema.membership', severity, message, 'bucket members');
+  report('schema.membership', severity, message, 'members');
 }
 
 /** Reports storage and cluster versions that are well-formed, but that etcd would never store. */
@@ -177,7 +184,7 @@ function checkVersions({ storageVersion, clusterVersion }: SchemaState, report: 
   const storage = parseVersion(storageVersion ?? '');
   if (storage && isBeforeStorageVersion(storage)) {
     const message = `storage version ${storageVersion} is impossible: the field exists only since 3.6`;
-    report('schema.version', 'lossy', message, 'bucket meta');
+    report('schema.version', 'lossy', message, 'meta');
   }
   if (clusterVersion === undefined) return;
   // During an upgrade the cluster version rises before the storage version.
@@ -185,28 +192,28 @@ function checkVersions({ storageVersion, clusterVersion }: SchemaState, report: 
   const minor = /^3\.(\d+)\.0$/.exec(clusterVersion)?.[1];
   if (minor !== undefined && Number(minor) <= minorMax) return;
   const message = `cluster version ${clusterVersion} is impossible: expected 3.N.0, at most 3.${minorMax}.0`;
-  report('schema.cluster-version', 'lossy', message, 'bucket cluster');
+  report('schema.cluster-version', 'lossy', message, 'cluster');
 }
 
 function checkCluster(state: SchemaState, report: Report): void {
   const version = schemaVersionOf(state);
   if (state.clusterVersion === undefined && version !== '3.4') {
-    report('schema.cluster-version', 'note', 'no cluster version is stored yet', 'bucket cluster');
+    report('schema.cluster-version', 'note', 'no cluster version is stored yet', 'cluster');
   }
   if (state.downgrade?.isEnabled && !isSemanticVersion(state.downgrade.targetVersion)) {
     const message = `a downgrade is enabled with the invalid target ${JSON.stringify(state.downgrade.targetVersion)}: etcd panics at startup`;
-    report('schema.downgrade', 'fatal', message, 'bucket cluster');
+    report('schema.downgrade', 'fatal', message, 'cluster');
   } else if (state.downgrade?.isEnabled) {
     report(
       'schema.downgrade',
       'note',
       `a downgrade to ${state.downgrade.targetVersion} is enabled`,
-      'bucket cluster',
+      'cluster',
     );
   }
   for (const { memberId, alarm } of state.alarms) {
     const message = `alarm ${ALARM_NAMES[alarm]} of member ${hex(memberId)} is active, and survives a restore`;
-    report('schema.alarm', 'note', message, 'bucket alarm', 'fix the cause, then run: etcdctl alarm disarm');
+    report('schema.alarm', 'note', message, 'alarm', 'fix the cause, then run: etcdctl alarm disarm');
   }
 }
 
@@ -216,13 +223,13 @@ function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void
   const obstacle = nonUtf8Name(state);
   if (obstacle) report('upgrade.non-utf8-name', 'note', obstacle.message);
   if (state.isAuthEnabled && !users.includes('root')) {
-    report('schema.auth', 'note', 'authentication is enabled, but there is no user root', 'bucket authUsers');
+    report('schema.auth', 'note', 'authentication is enabled, but there is no user root', 'authUsers');
   }
   for (const [index, user] of state.users.entries()) {
     for (const role of user.roles) {
       if (role === 'root' || roles.has(role)) continue;
       const row = walk.rows.get('authUsers')?.find(({ key }) => Buffer.compare(key, user.name) === 0);
-      const where = { ...(row ? placeOf(row) : {}), field: 'bucket authUsers' };
+      const where = { ...(row ? placeOf(row) : {}), bucket: 'authUsers' };
       report('schema.auth', 'lossy', `user ${users[index]} has role ${role}, which does not exist`, where);
     }
   }
@@ -240,7 +247,7 @@ function checkMessages(walk: DatabaseWalk, report: Report): void {
     for (const row of walk.rows.get(bucket) ?? []) {
       if (holds(row.value)) continue;
       const name = JSON.stringify(Buffer.from(row.key).toString('latin1'));
-      const where = { ...placeOf(row), field: `bucket ${bucket}, key ${name}` };
+      const where = { ...placeOf(row), bucket, field: `key ${name}` };
       report(
         'schema.auth',
         'lossy',
@@ -263,7 +270,7 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
       'mvcc.compaction',
       'lossy',
       `compaction is finished at ${finished}, but scheduled at ${scheduled ?? 'none'}`,
-      'bucket meta',
+      'meta',
     );
   }
   const { history } = walk;
@@ -273,7 +280,7 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
     const row = walk.rows
       .get('meta')
       ?.find(({ key }) => Buffer.from(key).toString('latin1') === SCHEDULED_KEY);
-    const where = { ...(row ? placeOf(row) : {}), field: `bucket meta, key ${SCHEDULED_KEY}` };
+    const where = { ...(row ? placeOf(row) : {}), bucket: 'meta', field: `key ${SCHEDULED_KEY}` };
     // The missing record is not always damage. Up to etcd 3.5.15, a compaction deletes a tombstone at the compaction
     // revision, and the server may be killed before it marks the compaction as finished.
     if (history.isCompactionDue)
@@ -296,7 +303,7 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
       'mvcc.bump',
       'note',
       `${history.bumpCount} empty record(s) of --bump-revision: the revision was raised to ${history.bumpRevision}`,
-      'bucket key',
+      'key',
     );
   }
 }
@@ -304,15 +311,17 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
 function checkKeyLeases(walk: DatabaseWalk, report: Report): void {
   let count = 0;
   let first = '';
+  const where: Where = { bucket: 'key' };
   walk.history?.forEachLostLease(walk.leases, (key, lease, revision) => {
-    if (count++ === 0)
-      first = `${JSON.stringify(Buffer.from(key).toString('utf8'))} (revision ${revision}, lease ${hex(lease)})`;
+    if (count++ > 0) return;
+    where.key = latin1(key);
+    first = `${JSON.stringify(Buffer.from(key).toString('utf8'))} (revision ${revision}, lease ${hex(lease)})`;
   });
   if (count > 0)
     report(
       'mvcc.lease',
       'note',
       `${count} key(s) name a lease that does not exist, the first is ${first}`,
-      'bucket key',
+      where,
     );
 }

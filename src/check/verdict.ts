@@ -1,13 +1,12 @@
 /**
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
-import { pathArgument } from '../bytes/text/shell.ts';
 import { type Finding, findingOf, ToolError } from '../errors.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import type { InputKind } from '../member/paths.ts';
+import { type InputKind, isDirectoryKind } from '../member/paths.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
-import { restoreCommand } from './advice.ts';
-import { Findings, type VerifyReport } from './report.ts';
+import type { AdvisedStep } from './advice.ts';
+import { type Facts, Findings, type VerifyReport } from './report.ts';
 
 /** Number of attempts to read an input that keeps changing. */
 export const TRIES = 3;
@@ -26,15 +25,12 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
     findings: findings.kept,
     bytes: sumByName(bytes),
     totalBytes: bytes.reduce((sum, line) => sum + line.bytes, 0),
-    next:
-      kind === 'backup' || kind === 'database'
-        ? fileAdvice(rest.path, kind, findings)
-        : directoryAdvice(rest.path, kind, findings),
+    next: { step: (isDirectoryKind(kind) ? stepForDirectory : stepForFile)(rest.path, kind, findings) },
   };
 }
 
 /** Returns the versions, consistent index and term as report facts. */
-export function versionFacts(state: SchemaState): VerifyReport['facts'] {
+export function versionFacts(state: SchemaState): Facts {
   const schema = `before 3.6 (schema of ${schemaVersionOf(state) ?? 'an unknown version'})`;
   return {
     storageVersion: state.storageVersion ?? schema,
@@ -56,15 +52,6 @@ function sumByName(lines: readonly ByteLine[]): ByteLine[] {
   return [...sums.values()];
 }
 
-/** Returns the advice for a directory. */
-function directoryAdvice(path: string, kind: VerifyReport['kind'], findings: Findings): string {
-  if (findings.damageCount > 0) return 'do not start a server on it';
-  if (kind === 'log directory')
-    return 'the WAL is intact; pass the data directory to check whether a server can start';
-  if (findings.layers().every(({ status }) => status === 'checked')) return 'a server can start from it';
-  return `no damage in the checked layers; to check all of them: etcdkit snapshot verify ${pathArgument(path)}`;
-}
-
 /** Returns the report for a `file` that changed during every attempt. */
 export function changed(path: string, kind: InputKind, file: string): VerifyReport {
   const error = new ToolError(
@@ -76,7 +63,7 @@ export function changed(path: string, kind: InputKind, file: string): VerifyRepo
     ...unreadable(path, kind, error),
     verdict: 'CHANGED WHILE READ',
     damageCount: 0,
-    next: 'etcd is writing to it: take a backup with etcdctl snapshot save',
+    next: { step: { kind: 'save-running' } },
   };
 }
 
@@ -104,32 +91,33 @@ export function unreadable(
     totalBytes: 0,
     facts: {},
     starts: [],
-    next: stepAfter(error),
+    next: { step: stepAfter(error) },
   };
 }
 
 /** Returns the next step for an input that could not be checked. */
-export function stepAfter({ code, hint }: ToolError): string {
-  if (hint !== undefined) return hint;
-  if (code === 'io.not-found') return 'the path does not exist: check it';
-  if (code === 'bundle.command') return 'nothing was checked: see the output of the command';
-  return 'use another backup or another member';
+export function stepAfter({ code, hint }: ToolError): AdvisedStep {
+  if (hint !== undefined) return { kind: 'hint', hint };
+  if (code === 'io.not-found') return { kind: 'check-path' };
+  return { kind: code === 'bundle.command' ? 'check-command' : 'other-input' };
 }
 
-/** Returns the next step for the operator. A command is suggested only if it would accept the file. */
-export function fileAdvice(path: string, kind: 'backup' | 'database', findings: Findings): string {
-  const file = pathArgument(path);
-  const restore = `${restoreCommand(path)}${kind === 'database' ? ' --skip-hash-check' : ''}`;
-  if (findings.damageCount === 0)
-    return `${kind === 'database' ? 'has no SHA-256, but ' : ''}can be restored: ${restore}`;
+function stepForDirectory(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedStep {
+  if (findings.damageCount > 0) return { kind: 'do-not-start' };
+  if (kind === 'log directory') return { kind: 'check-directory' };
+  const isFullyChecked = findings.layers().every(({ status }) => status === 'checked');
+  return isFullyChecked ? { kind: 'start' } : { kind: 'check-all-layers', path };
+}
+
+/** Suggests a command only if it would accept the file. */
+function stepForFile(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedStep {
+  if (findings.damageCount === 0) return { kind: 'restore', path, hasDigest: kind === 'backup' };
   const isFullyChecked = findings
     .layers()
     .every(({ layer, status }) => layer === 'log' || status === 'checked');
   const otherCount = findings.damageCount - findings.freelistDamageCount;
-  if (isFullyChecked && otherCount === 0)
-    return `only the freelist is damaged and no key is affected; repair it: etcdkit defrag ${file} -o NEW`;
+  if (isFullyChecked && otherCount === 0) return { kind: 'defrag', path };
   const sizeCount = findings.kept.filter(({ code }) => code === 'backup.size').length;
-  if (isFullyChecked && kind === 'database' && otherCount === sizeCount)
-    return `every key is present, but no SHA-256 confirms the values; fetch the file again, or run: ${restore}`;
-  return 'use another backup if you have one';
+  if (isFullyChecked && kind === 'database' && otherCount === sizeCount) return { kind: 'fetch-again', path };
+  return { kind: 'other-backup' };
 }

@@ -4,9 +4,8 @@
  */
 import { compareBytes } from '../bytes/memory/order.ts';
 import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
-import { type Finding, findingOf, ToolError } from '../errors.ts';
+import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
-import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { LevelCheck } from '../input/level.ts';
@@ -27,7 +26,7 @@ import {
   splitByLayer,
   walkDatabase,
 } from './database.ts';
-import { Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
+import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
@@ -113,7 +112,7 @@ class Pass {
   readonly #findings: Findings;
   readonly #layers: ReadonlySet<Layer>;
   readonly #bytes: ByteLine[] = [];
-  #facts: VerifyReport['facts'] = {};
+  #facts: Facts = {};
   /** Whether the walk found all records and rows readable. */
   #isTreeIntact = false;
   #starts: VerifyReport['starts'] = [];
@@ -276,29 +275,24 @@ class Pass {
 }
 
 function damagesTree(finding: Finding): boolean {
-  const { severity, code } = finding;
-  return severity !== 'note' && !code.startsWith('bolt.meta.') && !isFreelistDamage(finding);
+  return finding.severity !== 'note' && !['meta', 'freelist'].includes(affectedBy(finding));
 }
 
-function factsOf(
-  walk: DatabaseWalk,
-  state: SchemaState,
-  { isCopy }: { isCopy: boolean },
-): VerifyReport['facts'] {
+function factsOf(walk: DatabaseWalk, state: SchemaState, { isCopy }: { isCopy: boolean }): Facts {
   const { history, bolt } = walk;
-  const facts: VerifyReport['facts'] = {
+  const facts: Facts = {
     ...versionFacts(state),
     ...(isCopy ? {} : { pageSize: bolt.live.pageSize, txid: String(bolt.live.txid) }),
-    members: state.members.length,
-    leases: walk.leases.count,
+    ...(!walk.incomplete.has('schema') && { members: state.members.length, leases: walk.leases.count }),
   };
-  if (walk.marks.finished !== undefined) facts['compactRevision'] = walk.marks.finished;
-  if (history) {
-    facts['revision'] = history.revision;
-    facts['keys'] = history.liveKeyCount;
-    facts['records'] = history.recordCount;
-    facts['tombstones'] = history.tombstoneCount;
-    facts['valueBytes'] = history.valueBytes;
+  if (walk.marks.finished !== undefined) facts.compactRevision = walk.marks.finished;
+  // Counts of a part of the records would look like those of a smaller database.
+  if (history && !walk.incomplete.has('content')) {
+    facts.revision = history.revision;
+    facts.keys = history.liveKeyCount;
+    facts.records = history.recordCount;
+    facts.tombstones = history.tombstoneCount;
+    facts.valueBytes = history.valueBytes;
   }
   return facts;
 }

@@ -28,7 +28,7 @@ import { VERSIONS } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { checkPosition } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
-import type { StartReport, VerifyReport } from './report.ts';
+import type { Facts, StartReport } from './report.ts';
 import { judgeStart } from './start.ts';
 
 export interface WalCheckOptions {
@@ -36,7 +36,7 @@ export interface WalCheckOptions {
   state: SchemaState | undefined;
   sink: FindingSink;
   bytes: ByteLine[];
-  facts: VerifyReport['facts'];
+  facts: Facts;
   pacer: Pacer;
   /** The database, if its records are to be compared with the WAL. */
   source?: Source | undefined;
@@ -137,9 +137,9 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
   const rows = viewForComparison(source);
   const comparison = await checkAgreement({ file: source.name, rows, schema, wal, sink, pacer });
   if (comparison) {
-    facts['revisionsAboveCompaction'] = comparison.revisionCount;
-    facts['revisionsCompared'] = comparison.comparedCount;
-    facts['keysCompared'] = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
+    facts.revisionsAboveCompaction = comparison.revisionCount;
+    facts.revisionsCompared = comparison.comparedCount;
+    facts.keysCompared = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
   }
   return obstacle;
 }
@@ -263,18 +263,18 @@ function reportOther(name: string, path: string, sink: FindingSink): void {
   else note(`${name} is not an etcd file`);
 }
 
-function addFacts({ wal: { reader }, snaps }: WalScan, facts: VerifyReport['facts']): void {
+function addFacts({ wal: { reader }, snaps }: WalScan, facts: Facts): void {
   if (reader.metadata) {
-    facts['memberId'] = reader.metadata.nodeId.toString(16);
-    facts['clusterId'] = reader.metadata.clusterId.toString(16);
+    facts.memberId = reader.metadata.nodeId.toString(16);
+    facts.clusterId = reader.metadata.clusterId.toString(16);
   }
-  facts['logEntries'] = reader.entryCount;
-  if (reader.firstIndex !== undefined) facts['logFirstIndex'] = reader.firstIndex;
+  facts.logEntries = reader.entryCount;
+  if (reader.firstIndex !== undefined) facts.logFirstIndex = reader.firstIndex;
   if (reader.lastIndex !== undefined) {
-    facts['logLastIndex'] = reader.lastIndex;
-    facts['logLastTerm'] = reader.lastTerm;
+    facts.logLastIndex = reader.lastIndex;
+    facts.logLastTerm = reader.lastTerm;
   }
-  facts['logCommit'] = reader.state?.commit ?? 0;
-  if (reader.end) facts['logEnd'] = reader.end.verdict;
-  facts['raftSnapshots'] = snaps.length;
+  facts.logCommit = reader.state?.commit ?? 0;
+  if (reader.end) facts.logEnd = reader.end.verdict;
+  facts.raftSnapshots = snaps.length;
 }

@@ -84,9 +84,9 @@ export function describeError(error: unknown, style: Style, isVerbose = false): 
   const lines = [`Error: ${error.message}`];
   const where = error.where ? describeWhere(error.where) : '';
   if (where !== '' && !error.message.includes(where)) lines.push(`  at: ${where}`);
-  // An indented line of a hint is a command, which stands alone so that it can be copied.
-  for (const hint of error.hint?.split('\n') ?? [])
-    lines.push(hint.startsWith(' ') ? `  ${hint}` : `  hint: ${hint}`);
+  // A command stands alone on its line, so that it can be copied.
+  const steps = error.steps?.flatMap(({ text, command }) => [`  hint: ${text}:`, `    ${command}`]);
+  lines.push(...(steps ?? error.hint?.split('\n').map((hint) => `  hint: ${hint}`) ?? []));
   const causes = isVerbose ? describeCauses(error.cause) : [];
   return `${[...lines.map(withFinalNames), ...causes].map(escapeControls).join('\n')}\n`;
 }

@@ -2,6 +2,7 @@
 import { prefixEnd } from '../bytes/memory/order.ts';
 import { ToolError } from '../errors.ts';
 import { type Event, event, type KeyValue, keyValue } from '../format/proto/mvccpb.ts';
+import { RpcError } from '../rpc/status.ts';
 import type { Client } from './client.ts';
 
 /** Decodes an item of `kvs` or `prevKvs`. Responses leave these encoded. */
@@ -63,4 +64,9 @@ export async function inParts<T, R>(
     const half = items.length >>> 1;
     return [...(await inParts(items.slice(0, half), send)), ...(await inParts(items.slice(half), send))];
   }
+}
+
+/** Returns whether the server has rejected a call with this text. etcd's protocol has no other code for it. */
+export function isEtcdError(error: unknown, text: 'lease not found' | 'has been compacted'): boolean {
+  return error instanceof RpcError && error.message.includes(text);
 }

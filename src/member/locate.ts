@@ -59,6 +59,7 @@ export function mistakenDirectory(path: string): ToolError | undefined {
     new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
       where: { file: path },
       hint: `${advice}: etcdkit snapshot verify ${pathArgument(instead)}`,
+      affects: 'path',
     });
   if (isMemberPart(path)) {
     const what = `the ${basename(resolve(path))} directory of a member`;

@@ -111,3 +111,8 @@ export interface MemberPaths {
   walDir: string;
   database: string;
 }
+
+/** Returns whether an input of this kind is a directory. */
+export function isDirectoryKind(kind: InputKind | 'unknown'): boolean {
+  return kind === 'data directory' || kind === 'member directory' || kind === 'log directory';
+}

@@ -84,7 +84,7 @@ function readStartableSchema(path: string): SchemaState {
     throw new CorruptError(
       'schema.meta',
       `${path} holds keys but no consistent index, so the whole WAL would be applied again`,
-      { where: { file: path, field: 'bucket meta' } },
+      { where: { file: path, bucket: 'meta' } },
     );
   }
   return schema;

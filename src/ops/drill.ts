@@ -148,7 +148,7 @@ async function damageAndFind(path: string, directory: string, context: Context):
     context.disk.close(fd);
   }
   const report = await verifySnapshot(copy, {}, context);
-  const found = report.findings.find((finding) => finding.where.unit !== undefined);
+  const found = report.findings.find((finding) => finding.where.page !== undefined);
   if (report.verdict !== 'DAMAGED' || !found) {
     throw new ToolError(
       'unexpected',

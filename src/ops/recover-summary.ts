@@ -1,6 +1,5 @@
 /** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
 import { plural } from '../bytes/text/humanize.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
 import { UNCERTAINTIES } from '../recovery/losses.ts';
 import type { RecoverReport } from './recover.ts';
@@ -25,11 +24,6 @@ export function describeLosses({ losses, affected }: RecoverReport): string[] {
     ...losses.map(({ message }) => message),
     ...affected.map(({ count, doubt }) => `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`),
   ];
-}
-
-/** Returns the command that prints the plan for an input. */
-export function recoverCommand(path: string, walDir: string | undefined): string {
-  return `etcdkit recover ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`;
 }
 
 /** Returns sentences on the point at which the recovery stopped, and on the entries that it applied. */

@@ -1,15 +1,15 @@
 /** Report handling that `snapshot verify` and `wal verify` share. */
 import { resolve, sep } from 'node:path';
 import { isThere } from '../bytes/disk/directory.ts';
-import { plural } from '../bytes/text/humanize.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import type { RecoverAdvice } from '../check/advice.ts';
 import { worstOutcome } from '../check/outcome.ts';
 import type { Layer, VerifyReport } from '../check/report.ts';
 import { unreadable } from '../check/verdict.ts';
-import { type Finding, ToolError } from '../errors.ts';
+import { type Affected, affectedBy, type ErrorCode, type Finding, ToolError } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { OpenedInput } from '../input/input.ts';
-import { describeLosses, recoverCommand } from './recover-summary.ts';
+import { isDirectoryKind } from '../member/paths.ts';
+import { describeLosses } from './recover-summary.ts';
 
 export type LayerFindingSink = (finding: Finding & { layer: Layer }) => void;
 
@@ -26,12 +26,8 @@ export function reportForEngine(report: VerifyReport, { name, level }: OpenedInp
   if (!level) return report;
   const starts = report.starts.map(({ version }) => ({ version, obstacle: 'its database is a LevelDB' }));
   if (report.damageCount > 0) return { ...report, starts };
-  const next = `all of it can be read; etcd starts from it once it is converted: etcdkit convert ${pathArgument(name)} --to bolt -o NEW`;
-  return { ...report, starts, next };
+  return { ...report, starts, next: { step: { kind: 'convert', path: name } } };
 }
-
-/** Codes for an input that is not data of etcd, or not in a form that `recover` reads. */
-const FOREIGN_CODES = new Set(['kind.unknown', 'kind.empty', 'bolt.big-endian']);
 
 interface RecoverInput {
   /** The input to name in the command. Defaults to the path of the report. */
@@ -43,29 +39,23 @@ interface RecoverInput {
 export function withRecoverCommand(report: VerifyReport, input: RecoverInput = {}): VerifyReport {
   const { findings, next } = report;
   const { path = report.path, walDir } = input;
-  const isDiskFailing = findings.some(({ message }) => message.endsWith(': input/output error'));
-  if (worstOutcome([report]) !== 'damage' && !isDiskFailing) return report;
-  // The advice for a mistaken path is to verify the right one.
-  if (next.includes('etcdkit snapshot verify ')) return report;
-  const has = (code: string): boolean => findings.some((finding) => finding.code === code);
-  const command = (from: string, wal?: string): string => `${recoverCommand(from, wal)} -o ${freeName(path)}`;
-  const advice = (text: string): VerifyReport => ({ ...report, next: text });
-  if (has('backup.crlf')) return advice(`${next} && ${command('NEW')}`);
-  if (has('bundle.bomb'))
-    return advice(`if you trust the file, unpack it with another tool, then run: ${command('UNPACKED')}`);
-  if (report.verdict === 'UNREADABLE' && findings.some(isForeign))
-    return advice(`${next}; to recover from other files: ${command('BACKUP-OR-DATA-DIR')}`);
-  const purpose = next.includes(': etcdkit ')
-    ? 'or write a new backup from it'
-    : has('bolt.meta.none')
-      ? 'to search this one for records'
-      : 'to save what is left';
-  return advice(`${next}; ${purpose}: ${command(path, walDir)}`);
-}
-
-/** Returns whether a finding identifies a foreign file. `bolt.meta.none` has a hint only if the format is known. */
-function isForeign({ code, hint }: Finding): boolean {
-  return FOREIGN_CODES.has(code) || (code === 'bolt.meta.none' && hint !== undefined);
+  const affects = (part: Affected): boolean => findings.some((finding) => affectedBy(finding) === part);
+  if ((worstOutcome([report]) !== 'damage' && !affects('disk')) || affects('path')) return report;
+  const has = (code: ErrorCode): boolean => findings.some((finding) => finding.code === code);
+  const output = freeName(path);
+  const advice = (
+    reason: RecoverAdvice['reason'],
+    from: Pick<RecoverAdvice, 'path' | 'walDir'>,
+  ): VerifyReport => ({
+    ...report,
+    next: { ...(reason !== 'unpack-first' && next), recover: { reason, ...from, output } },
+  });
+  if (has('backup.crlf')) return advice('after-step', { path: 'NEW' });
+  if (has('bundle.bomb')) return advice('unpack-first', { path: 'UNPACKED' });
+  if (report.verdict === 'UNREADABLE' && affects('format'))
+    return advice('other-files', { path: 'BACKUP-OR-DATA-DIR' });
+  if (next.step && 'path' in next.step) return advice('alternative', { path, walDir });
+  return advice(has('bolt.meta.none') ? 'search-pages' : 'damage', { path, walDir });
 }
 
 /** Plans the recovery of a damaged directory, and returns the report with its outcome as the advice. */
@@ -74,34 +64,21 @@ export async function withRecoveryPlan(
   input: OpenedInput,
   walDir?: string,
 ): Promise<VerifyReport> {
-  if (!report.kind.endsWith(' directory') || worstOutcome([report]) !== 'damage' || input.isLocked())
+  if (!isDirectoryKind(report.kind) || worstOutcome([report]) !== 'damage' || input.isLocked())
     return withRecoverCommand(report, { walDir });
+  const command = { path: input.name, walDir, output: freeName(input.name) };
   try {
     const { recoverOpened } = await import('./recover.ts');
-    const plan = await recoverOpened([input], {}, input.context);
-    const [loss, ...more] = describeLosses(plan);
-    const rest = more.length > 0 ? `; ${plural(more.length, 'more problem')}` : '';
-    const promise = plan.isComplete
-      ? `everything up to revision ${plan.revision} is recoverable`
-      : `the data up to revision ${plan.revision} is recoverable in part (${loss}${rest})`;
+    const planned = await recoverOpened([input], {}, input.context);
     const isDefragEnough =
       !input.isUnpacked && report.findings.filter(isFreelistDamage).length === report.damageCount;
-    const cheaper = isDefragEnough
-      ? 'only the freelist is damaged, which etcdkit defrag repairs in place; '
-      : Number(report.facts['members']) > 1
-        ? 'if the cluster still has a quorum, replace this member; otherwise '
-        : '';
-    return {
-      ...report,
-      next: `${cheaper}${promise}: ${recoverCommand(input.name, walDir)} -o ${freeName(input.name)}`,
-    };
+    const hasPeers = (report.facts.members ?? 0) > 1;
+    const alternative = isDefragEnough ? 'defrag' : hasPeers ? 'replace-member' : 'none';
+    const plan = { revision: planned.revision, losses: describeLosses(planned), alternative } as const;
+    return { ...report, next: { recover: { reason: 'planned', ...command, plan } } };
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-    const command = `${recoverCommand(input.name, walDir)} BACKUP -o ${freeName(input.name)}`;
-    return {
-      ...report,
-      next: `it cannot be recovered on its own; add a backup or another member: ${command}`,
-    };
+    return { ...report, next: { recover: { reason: 'needs-backup', ...command } } };
   }
 }
 
@@ -111,5 +88,5 @@ function freeName(input: string): string {
   const stem = isInside ? resolve(input, '..', 'rescued') : 'rescued';
   let name = `${stem}.db`;
   for (let number = 2; isThere(name); number++) name = `${stem}-${number}.db`;
-  return pathArgument(name);
+  return name;
 }

@@ -3,7 +3,7 @@ import { compareBytes } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
-import { CorruptError, type Finding, type ToolError } from '../errors.ts';
+import { affectedBy, CorruptError, type Finding, type ToolError } from '../errors.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -132,7 +132,7 @@ async function findDisagreement(
     const subject = { file: database.name, rows, schema, wal: witness.wal, pacer };
     await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
   }
-  const found = findings.find(({ code }) => code.startsWith('agreement.') && code !== 'agreement.entry');
+  const found = findings.find((finding) => affectedBy(finding) === 'base');
   if (found) return new CorruptError(found.code, found.message, { where: found.where });
 
   const others = databases.filter(

@@ -6,6 +6,7 @@
  * An input without proof is a loss if the result uses it, or if it shows signs of a fork. Otherwise it is a warning,
  * because a compaction removes the proof for most old backups.
  */
+import { affectedBy } from '../errors.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
@@ -152,7 +153,7 @@ async function judgeDatabase(
   const relation = compareRevision(await state.rowsAt(revision), await reference.rowsAt(revision));
   if (relation === 'different') return 'differs';
   if ([...provenWals].some(({ wal }) => leadsTo(wal, state.lastWrites, state))) return undefined;
-  if (!member && provenWals.size > 0 && damage?.code.startsWith('agreement.')) return 'differs';
+  if (!member && provenWals.size > 0 && damage && affectedBy(damage) === 'base') return 'differs';
   if (relation === 'same') return undefined;
   const isOnlySource = ({ origin, holders }: FoundRecord): boolean =>
     origin.path === name && (holders & (holders - 1)) === 0;

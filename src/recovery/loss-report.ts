@@ -3,6 +3,7 @@ import { latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { checkAgreement } from '../check/agreement.ts';
 import { countWrites, flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
+import { affectedBy } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
@@ -187,8 +188,7 @@ async function unexplainedDamage(
       rows,
       schema,
       wal: witness.wal,
-      sink: ({ code, message }) =>
-        code.startsWith('agreement.') && code !== 'agreement.entry' && messages.push(message),
+      sink: ({ code, message }) => affectedBy({ code }) === 'base' && messages.push(message),
       pacer,
     }).catch(ignoreDamage);
   }

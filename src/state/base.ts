@@ -11,7 +11,7 @@ import { assertAgreement, foreignWal, throwDamage, viewForComparison } from '../
 import { isForeignWal } from '../check/agreement/position.ts';
 import { walkDatabase } from '../check/database.ts';
 import { checkSchema } from '../check/schema.ts';
-import { CorruptError, type FindingSink, RefusedError, ToolError } from '../errors.ts';
+import { affectedBy, CorruptError, type FindingSink, RefusedError, ToolError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { withOlderMeta } from '../format/bolt/meta.ts';
@@ -88,7 +88,6 @@ export async function openBase(input: InputPaths, options: BaseOptions): Promise
       choice.warnings.push(
         `the WAL before entry ${wal.firstIndex} is damaged, but not needed: ${olderDamage.message}`,
       );
-    if (loss) choice.warnings.push(loss);
     return closing({ ...choice, ...handle, wal, loss });
   } catch (error) {
     try {
@@ -204,7 +203,10 @@ export function cannotRebuild(reason: string, file: string, wal: EffectiveWal): 
 /** Returns whether an error is caused by the data, as opposed to a failing disk, a permission or a signal. */
 export function isDataError(error: unknown): error is ToolError {
   if (error instanceof CorruptError || error instanceof RefusedError) return true;
-  return error instanceof ToolError && (error.code === 'io.not-found' || error.code.startsWith('kind.'));
+  return (
+    error instanceof ToolError &&
+    (error.code === 'io.not-found' || ['format', 'path'].includes(affectedBy(error)))
+  );
 }
 
 /**

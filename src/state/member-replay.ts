@@ -14,6 +14,8 @@ export interface MemberReplay extends Replay {
   base: BaseKind;
   /** Number of writes among the skipped entries. A client may have seen them acknowledged. */
   skippedWriteCount: number;
+  /** The reason why entries may be missing at the end of the WAL. */
+  loss: string | undefined;
   /** Warnings about unused parts of the directory, and about results that may differ from what the member served. */
   warnings: string[];
 }
@@ -35,8 +37,8 @@ interface MemberReplayOptions {
  * Returns whether the database already holds the full state of the member. In that case the caller can skip the replay,
  * and avoid building the key index that the replay needs.
  */
-export function isUpToDate({ schema, wal, warnings }: Base): boolean {
-  return warnings.length === 0 && wal.lastIndex <= (schema.consistentIndex ?? 0);
+export function isUpToDate({ schema, wal, warnings, loss }: Base): boolean {
+  return warnings.length === 0 && loss === undefined && wal.lastIndex <= (schema.consistentIndex ?? 0);
 }
 
 /** Returns the rows of the member's state. Memory grows with the entries that are applied. */
@@ -56,7 +58,7 @@ export async function replayMember(
       `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`,
     );
   const skippedWriteCount = countWrites(wal.entries({ after: replay.to, upTo: wal.lastIndex }));
-  return { rows, replay: { ...replay, base: kind, skippedWriteCount, warnings } };
+  return { rows, replay: { ...replay, base: kind, loss: base.loss, skippedWriteCount, warnings } };
 }
 
 /** Returns a warning if the replay applied requests whose outcome depends on the etcd version. */

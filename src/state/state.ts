@@ -9,7 +9,14 @@ import { Pacer } from '../bytes/work/pacer.ts';
 import { advised, withVerify } from '../check/advice.ts';
 import { throwDamage } from '../check/agreement.ts';
 import { checkSize } from '../check/database.ts';
-import { CorruptError, type Finding, type FindingSink, findingOf, ToolError } from '../errors.ts';
+import {
+  CorruptError,
+  type ErrorCode,
+  type Finding,
+  findingOf,
+  type FindingSink,
+  ToolError,
+} from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
@@ -197,10 +204,16 @@ function withoutWal(database: Database): Pick<Base, 'database' | 'assertUnchange
 }
 
 /** Error codes for data that was not found. If the file is damaged, such an error may be caused by the damage. */
-const ABSENCES = /^(?:mvcc\.(?:compacted|future)|kube\.(?:registry|not-found)|bolt\.not-found)$/;
+const ABSENCES: readonly ErrorCode[] = [
+  'mvcc.compacted',
+  'mvcc.future',
+  'kube.registry',
+  'kube.not-found',
+  'bolt.not-found',
+];
 
 function inDamaged(error: ToolError, path: string): unknown {
-  if (!ABSENCES.test(error.code)) return advised(error, path);
+  if (!ABSENCES.includes(error.code)) return advised(error, path);
   const message = `${error.message}, as far as the damaged file can be read`;
   return withVerify(new CorruptError(error.code, message, error), path, error);
 }
@@ -312,14 +325,9 @@ async function withLog(
 ): Promise<WithLog | undefined> {
   if (isUpToDate(base)) return undefined;
   const { rows, replay } = await replayMember(base, { view, pacer: new Pacer({ signal }) });
-  for (const message of describeReplay(replay)) {
-    const isLoss = message === base.loss;
-    damage.add({
-      code: isLoss ? 'log.tail' : 'log.replay',
-      severity: isLoss ? 'lossy' : 'note',
-      where: { file: path },
-      message,
-    });
-  }
+  const where = { file: path };
+  for (const message of describeReplay(replay))
+    damage.add({ code: 'log.replay', severity: 'note', where, message });
+  if (base.loss !== undefined) damage.add({ code: 'log.tail', severity: 'lossy', where, message: base.loss });
   return { rows, revision: replay.revision, entryCount: replay.to - replay.from };
 }

@@ -199,7 +199,7 @@ function assertPlain(leaf: Page, label: string): void {
       'bolt.bucket',
       `bucket ${label} contains a nested bucket, which etcd never creates`,
       {
-        where: { unit: `page ${leaf.id}`, offset: leaf.offset },
+        where: { page: leaf.id, offset: leaf.offset },
       },
     );
   }

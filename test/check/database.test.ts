@@ -145,7 +145,7 @@ describe('walkDatabase', () => {
       const bytes = sound.slice().fill(0, id * 1024, (id + 1) * 1024);
       const { walk: found, pages, content } = await walk(bytes);
       assert.equal(found.history!.isIncomplete, true);
-      assert.ok(pages.some(({ where }) => where.unit === `page ${id}`));
+      assert.ok(pages.some(({ where }) => where.page === id));
       assert.deepEqual(content, [], 'gaps are no findings of their own');
     }
   });

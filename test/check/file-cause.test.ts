@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { adviceText } from '../../src/check/advice.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
@@ -36,7 +37,7 @@ async function assertCause(t: TestContext, path: string, message: RegExp): Promi
   const target = { dataDir: join(scratch(t), 'restored') };
   for (const isHashCheckSkipped of [false, true])
     await assert.rejects(restoreSnapshot(path, { target, isHashCheckSkipped }, plainContext()), { message });
-  return next;
+  return adviceText(next);
 }
 
 test('truncated-backup: counts the missing bytes and recommends no restore', async (t) => {

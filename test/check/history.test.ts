@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { HistoryCheck } from '../../src/check/history.ts';
-import type { Finding } from '../../src/errors.ts';
+import { type Finding, labelWhere } from '../../src/errors.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { LeaseIdSet } from '../../src/store/schema/lease-ids.ts';
@@ -143,8 +143,8 @@ describe('reports a single wrong record', () => {
       const { message: found, severity, where } = findings[0]!;
       assert.match(found, message);
       assert.equal(severity, 'lossy');
-      assert.match(where.unit ?? '', /^page \d+$/);
-      assert.deepEqual([where.file, where.field], ['test.db', 'bucket key']);
+      assert.match(labelWhere(where).unit ?? '', /^page \d+$/);
+      assert.deepEqual([where.file, labelWhere(where).field], ['test.db', 'bucket key']);
     });
   }
 
@@ -168,7 +168,7 @@ describe('reports a single wrong record', () => {
     const bytes = buildDatabase({ records, pageSize: 1024 });
     const [finding] = checkBytes(bytes).findings;
     assert.equal(finding!.where.offset, Buffer.from(bytes).indexOf(records[80]![0]));
-    assert.equal(finding!.where.unit, `page ${pageOf(bytes, finding!.where.offset!)}`);
+    assert.equal(labelWhere(finding!.where).unit, `page ${pageOf(bytes, finding!.where.offset!)}`);
   });
 });
 

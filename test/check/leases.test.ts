@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkLeaseRows } from '../../src/check/leases.ts';
-import type { Finding } from '../../src/errors.ts';
+import { type Finding, labelWhere } from '../../src/errors.ts';
 import { lease } from '../../src/format/proto/leasepb.ts';
 import { LeaseIdSet } from '../../src/store/schema/lease-ids.ts';
 import { buildDatabase, leaseRow, openBytes, type Pair } from '../store/database-builder.ts';
@@ -58,7 +58,7 @@ for (const [message, row, isCollected] of malformed) {
     const { ids, findings, bytes } = check([leaseRow(3n), row]);
     assert.equal(findings.length, 1);
     const { code, severity, message: found, where } = findings[0]!;
-    assert.deepEqual([code, severity, where.field], ['schema.lease', 'lossy', 'bucket lease']);
+    assert.deepEqual([code, severity, labelWhere(where).field], ['schema.lease', 'lossy', 'bucket lease']);
     assert.match(found, message);
     assert.equal(where.offset, Buffer.from(bytes).indexOf(Buffer.concat(row)));
     // The id is collected despite the damage, so the keys of that lease are not reported as well.

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { walkDatabase } from '../../src/check/database.ts';
 import { checkSchema } from '../../src/check/schema.ts';
-import type { Severity } from '../../src/errors.ts';
+import { labelWhere, type Severity } from '../../src/errors.ts';
 import { user } from '../../src/format/proto/authpb.ts';
 import { encodeConfState } from '../../src/format/proto/member-json.ts';
 import { alarmMember } from '../../src/format/proto/rpcpb.ts';
@@ -52,7 +52,7 @@ function describeCases(what: string, cases: readonly Case[]): void {
         );
         assert.match(findings[0]!.message, message);
         assert.equal(findings[0]!.where.file, 'test.db');
-        assert.ok(findings[0]!.where.field, 'names the bucket');
+        assert.ok(labelWhere(findings[0]!.where).field, 'names the bucket');
       });
     }
   });
@@ -342,7 +342,7 @@ test('reports the page and offset of a row', async () => {
     finding!.where.offset,
     Buffer.from(bytes).indexOf(Buffer.concat(userRow({ roles: ['absent'] }))),
   );
-  assert.match(finding!.where.unit ?? '', /^page \d+$/);
+  assert.match(labelWhere(finding!.where).unit ?? '', /^page \d+$/);
 });
 
 test('reports the offset of a compaction mark', async () => {

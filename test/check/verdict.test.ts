@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { adviceText } from '../../src/check/advice.ts';
 import { verify } from '../../src/check/verify.ts';
 import { isFreelistDamage } from '../../src/format/bolt/freelist.ts';
 import { HEADER_SIZE, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
@@ -73,7 +74,7 @@ for (const [title, spec] of Object.entries(DAMAGE)) {
     const rows = readDatabaseRows(path);
     const { findings, next } = await verify(path);
     assert.ok(findings.every(isFreelistDamage));
-    assert.match(next, /no key is affected.*etcdkit defrag/);
+    assert.match(adviceText(next), /no key is affected.*etcdkit defrag/);
     await defragment({ dataDir }, { timeoutMs: 10_000 }, plainContext());
     assert.equal((await verify(path)).verdict, 'GOOD');
     assert.deepEqual(readDatabaseRows(path), rows);
@@ -93,7 +94,7 @@ for (const [title, bytes] of Object.entries(USABLE)) {
     const folder = scratch(t);
     const path = join(folder, 'my backup.db');
     writeFileSync(path, bytes);
-    runPrinted((await verify(path)).next, folder);
+    runPrinted(adviceText((await verify(path)).next), folder);
     const result = title.includes('freelist') ? 'NEW' : 'out/default.etcd';
     const { damageCount, facts } = await verify(join(folder, result));
     assert.deepEqual([damageCount, facts['keys']], [0, 100]);
@@ -107,11 +108,11 @@ test('does not blame the freelist for pages that a damaged tree lost', async (t)
   const { findings, next } = await verify(path);
   assert.ok(findings.some(({ code }) => code === 'bolt.page.unreachable'));
   assert.ok(!findings.some(isFreelistDamage));
-  assert.doesNotMatch(next, /etcdkit/);
+  assert.doesNotMatch(adviceText(next), /etcdkit/);
 });
 
 test('recommends no restore of a truncated file whose pages were not checked', async (t) => {
   const path = join(scratch(t), 'db');
   writeFileSync(path, TREE.subarray(0, -1500));
-  assert.doesNotMatch((await verify(path, { isQuick: true })).next, /etcdkit/);
+  assert.doesNotMatch(adviceText((await verify(path, { isQuick: true })).next), /etcdkit/);
 });

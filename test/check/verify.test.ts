@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { adviceText } from '../../src/check/advice.ts';
 import { LAYERS, type Layer, type VerifyReport } from '../../src/check/report.ts';
 import { verify, type VerifyOptions } from '../../src/check/verify.ts';
+import { verifySummary } from '../../src/cli/print/verify.ts';
+import { BoltFile } from '../../src/format/bolt/file.ts';
 import {
   buildDatabase,
   type DatabaseSpec,
@@ -235,7 +239,7 @@ describe('unreadable inputs', () => {
       );
       assert.deepEqual(codes(report), [`file ${code}`]);
       assert.deepEqual([report.findings[0]!.severity, streamed], ['fatal', [code]]);
-      assert.ok(report.next.length > 0);
+      assert.ok(adviceText(report.next).length > 0);
     });
   }
 });
@@ -277,7 +281,7 @@ describe('a file with a writer', () => {
         ['CHANGED WHILE READ', 0, ['file backup.changing']],
       );
       assert.match(report.findings[0]!.message, /3 times in a row/);
-      assert.match(`${report.findings[0]!.hint} ${report.next}`, /snapshot save/);
+      assert.match(`${report.findings[0]!.hint} ${adviceText(report.next)}`, /snapshot save/);
       assert.deepEqual(streamed, ['backup.changing']);
     });
   }
@@ -374,7 +378,7 @@ describe('the next step', () => {
     test(`${verdict}: ${next.source}`, async (t) => {
       const report = await verify(make(t));
       assert.equal(report.verdict, verdict, codes(report).join());
-      assert.match(report.next, next);
+      assert.match(adviceText(report.next), next);
     });
   }
 });
@@ -387,4 +391,16 @@ test('checks a member directory like its data directory', async (t) => {
   assert.deepEqual({ ...inner, path: '', kind: '' }, { ...outer, path: '', kind: '' });
   assert.equal(outer.facts['memberId'], MEMBER.id.toString(16));
   assert.ok(readFileSync(join(member, 'snap', 'db')).length > 0);
+});
+
+test('lost-key-root: leaves the revision and the counts unknown', async (t) => {
+  const bytes = Buffer.from(
+    buildDatabase({ records: Array.from({ length: 300 }, (_, i) => put(i + 2, `key${i}`)) }),
+  );
+  const bolt = new BoltFile(new MemorySource(bytes));
+  const start = bolt.bucket('key')!.root * bolt.live.pageSize;
+  const report = await verify(fileOf(t, bytes.fill(0, start, start + bolt.live.pageSize)));
+  const { revision, keys, records, members } = report.facts;
+  assert.deepEqual([revision, keys, records, members], [undefined, undefined, undefined, 1]);
+  assert.match(verifySummary(report, 0), /revision and number of keys unknown/);
 });

@@ -39,7 +39,7 @@ test('reserves exit code 1 for a difference in comparisons', () => {
 
 test('prints message, location and hint, but only the etcdutl message under --compat', () => {
   const error = new CorruptError('bolt.page.flags', 'page 7: unknown type', {
-    where: { file: 'a.db', offset: 28_672, unit: 'page 7' },
+    where: { file: 'a.db', offset: 28_672, page: 7 },
     hint: 'first\nsecond',
     upstream: 'upstream says so',
   });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CODES } from '../../src/errors.ts';
@@ -34,7 +35,7 @@ async function keysOf(path: string): Promise<{ revision: number; kvs: unknown }>
 
 /** Returns the kind of the promise. */
 async function assertPromiseHolds({ path, original }: Damaged, { next }: VerifyReport): Promise<string> {
-  const [promise = '', command] = next.split(/: etcdkit (?=recover )/);
+  const [promise = '', command] = adviceText(next).split(/: etcdkit (?=recover )/);
   assert.ok(command, 'the last line has no recover command');
   const words = command.split(' ').map((word) => word.replaceAll("'", ''));
   const { exitCode, stderr } = await run(...words.map((word) => (word === 'BACKUP' ? original : word)));
@@ -55,7 +56,9 @@ async function check(damaged: Damaged, report: VerifyReport): Promise<string> {
     return await assertPromiseHolds(damaged, report);
   } catch (cause) {
     const findings = report.findings.map(({ code, message }) => `${code}: ${message}`);
-    return assert.fail([damaged.what, ...findings.slice(0, 5), report.next, String(cause)].join('\n'));
+    return assert.fail(
+      [damaged.what, ...findings.slice(0, 5), adviceText(report.next), String(cause)].join('\n'),
+    );
   } finally {
     rmSync(RESCUED, { force: true });
   }

@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { adviceText } from '../../src/check/advice.ts';
 import type { Verdict } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import type { ErrorCode } from '../../src/errors.ts';
@@ -243,7 +244,7 @@ describe('bad input', () => {
         .filter(({ severity }) => severity !== 'note')
         .map((finding) => finding.code);
       assert.ok(codes.includes(code), `expected ${code}, found ${codes.join(', ')}`);
-      assert.ok(report.next.length > 0);
+      assert.ok(adviceText(report.next).length > 0);
 
       const ends = {
         status: await endOf('status', () => snapshotStatus(path, CONTEXT)),

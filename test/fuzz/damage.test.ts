@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
+import { labelWhere } from '../../src/errors.ts';
 import { damage, describeEdit, type Edit, flipBit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { fullOnly, rounds, SEED } from '../support/tier.ts';
@@ -52,7 +53,7 @@ function checkDefrag({ map }: Base, { report, isDefragmented }: Outcome): void {
     ({ layer, severity, where, code, message }) =>
       (layer === 'pages' || layer === 'content') &&
       severity !== 'note' &&
-      !unread.includes(where.unit ?? '') &&
+      !unread.includes(labelWhere(where).unit ?? '') &&
       !['bolt.freelist', 'bolt.page.freed', 'bolt.page.unreachable'].includes(code) &&
       !message.includes('has sequence'),
   );

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { VerifyReport } from '../../src/check/report.ts';
-import type { Finding } from '../../src/errors.ts';
+import { type Finding, labelWhere } from '../../src/errors.ts';
 import { changedOffsets, type Edit } from '../support/mutate.ts';
 import {
   type DatabaseMap,
@@ -242,7 +242,7 @@ export function findsIt(judgement: Judgement, findings: readonly Finding[]): boo
     // A changed sub revision or tombstone can make the comparison name a neighboring record instead.
     if (code.startsWith('agreement.'))
       return namesRecord(message, judgement.case) || excuses(judgement.case) !== undefined;
-    const page = /^page (\d+)$/.exec(where.unit ?? '')?.[1];
+    const page = /^page (\d+)$/.exec(labelWhere(where).unit ?? '')?.[1];
     return page !== undefined && judgement.pages.has(Number(page));
   });
 }
@@ -273,7 +273,7 @@ const isDamaged = ({ verdict }: VerifyReport): boolean => verdict === 'DAMAGED' 
 export const list = (findings: readonly Finding[]): string =>
   findings
     .slice(0, 4)
-    .map(({ code, where, message }) => `${code} ${where.unit ?? '–'}: ${message}`)
+    .map(({ code, where, message }) => `${code} ${labelWhere(where).unit ?? '–'}: ${message}`)
     .join('; ');
 
 /**

@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
-import type { ErrorCode } from '../../src/errors.ts';
+import { type ErrorCode, labelWhere } from '../../src/errors.ts';
 import { damage } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { databaseBases, sealed } from './bases.ts';
@@ -176,7 +176,7 @@ describe('detects previously missed damage', () => {
       assert.equal(verdict, 'DAMAGED');
       const units = findings
         .filter((finding) => finding.code === code && finding.severity !== 'note')
-        .map(({ where }) => where.unit);
+        .map(({ where }) => labelWhere(where).unit);
       assert.ok(units.includes(`page ${page}`), JSON.stringify(findings));
     });
   }

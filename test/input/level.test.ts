@@ -5,6 +5,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { assertPlain, openInput } from '../../src/input/input.ts';
@@ -100,7 +101,7 @@ test('bundles a LevelDB as a bbolt database', async () => {
 test('reports that no etcd version starts from a LevelDB', async () => {
   const { starts, next } = await verify(level);
   assert.deepEqual([...new Set(starts.map(({ obstacle }) => obstacle))], ['its database is a LevelDB']);
-  assert.match(next, /etcd starts from it once it is converted/);
+  assert.match(adviceText(next), /etcd starts from it once it is converted/);
   const options = { to: '3.7', quotaBytes: 0, learnersMax: 1 } as const;
   const { findings } = await checkUpgrade(level, options, context);
   assert.deepEqual(

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ioError } from '../../src/bytes/disk/io-error.ts';
+import { adviceText } from '../../src/check/advice.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
@@ -40,19 +41,21 @@ test('names other files to recover from if the input is foreign', async (t) => {
   const sqlite = Buffer.concat([Buffer.from('SQLite format 3\0')], 8192);
   for (const bytes of [Buffer.alloc(0), sqlite, tarOf({ a: Buffer.from('a'), b: Buffer.from('b') })]) {
     const { next } = await verifySnapshot(fileOf(t, bytes).path, {}, context);
-    assert.match(next, /from other files: etcdkit recover BACKUP-OR-DATA-DIR -o \S+$/);
+    assert.match(adviceText(next), /from other files: etcdkit recover BACKUP-OR-DATA-DIR -o \S+$/);
   }
 });
 
 test('recovers a backup without meta pages', async (t) => {
   const { path, folder } = fileOf(t, Buffer.from(BACKUP).fill(0, 0, 8192));
-  runPrinted((await verifySnapshot(path, {}, context)).next, folder, 3);
+  runPrinted(adviceText((await verifySnapshot(path, {}, context)).next), folder, 3);
   assert.equal((await verifySnapshot(join(folder, 'rescued.db'), {}, context)).facts['keys'], 12);
 });
 
 test('advises a recovery after a read error of the disk, but not for a missing file', () => {
   const nextAfter = (code: string): string =>
-    withRecoverCommand(unreadableReport('db', ioError({ code }, { operation: 'read', path: 'db' }))).next;
+    adviceText(
+      withRecoverCommand(unreadableReport('db', ioError({ code }, { operation: 'read', path: 'db' }))).next,
+    );
   assert.match(nextAfter('EIO'), /: etcdkit recover db -o \S+$/);
   assert.doesNotMatch(nextAfter('ENOENT'), /recover/);
 });
@@ -60,14 +63,14 @@ test('advises a recovery after a read error of the disk, but not for a missing f
 test('advises to unpack an oversized archive before the recovery', async (t) => {
   const { path } = fileOf(t, gzipSync(BACKUP));
   const { next } = await verifyBundle(path, { limits: { sizeBytesMax: 1000 } }, context);
-  assert.match(next, /unpack it .*: etcdkit recover UNPACKED -o \S+$/);
+  assert.match(adviceText(next), /unpack it .*: etcdkit recover UNPACKED -o \S+$/);
 });
 
 test('names the damaged one of several backups in an archive', async (t) => {
   const { path, folder } = fileOf(t, tarOf({ 'a.db': BACKUP, 'b.db': WRONG_DIGEST }));
   const { findings, next } = await verifyBundle(path, {}, context);
   assert.ok(findings[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
-  runPrinted(next, folder, 3);
+  runPrinted(adviceText(next), folder, 3);
   assert.ok(existsSync(join(folder, 'rescued.db')));
 });
 

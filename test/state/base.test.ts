@@ -12,6 +12,7 @@ import {
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { adviceText } from '../../src/check/advice.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
@@ -40,7 +41,7 @@ import { puts } from '../support/workloads.ts';
 const PAGE_SIZE = 4096;
 
 async function adviceFor(dataDir: string): Promise<string> {
-  return (await verifySnapshot(dataDir, {}, plainContext())).next;
+  return adviceText((await verifySnapshot(dataDir, {}, plainContext())).next);
 }
 
 /** Returns a member with two commits: the older one at entry 22, the newer one at entry 32. */

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { crc32c } from '../../src/bytes/hash/crc32c.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
-import { CorruptError, UnsupportedError } from '../../src/errors.ts';
+import { CorruptError, labelWhere, UnsupportedError } from '../../src/errors.ts';
 import type { BoltFile } from '../../src/format/bolt/file.ts';
 import type { Page } from '../../src/format/bolt/page.ts';
 import {
@@ -289,7 +289,7 @@ test('rejects nested buckets', async () => {
   });
   await assert.rejects(rewrite(openBytes(file)), (error: unknown) => {
     assert.ok(error instanceof UnsupportedError);
-    assert.deepEqual([error.code, error.where?.unit], ['bolt.bucket', 'page 4']);
+    assert.deepEqual([error.code, labelWhere(error.where ?? {}).unit], ['bolt.bucket', 'page 4']);
     return true;
   });
 });

@@ -46,6 +46,7 @@ export function ioError(error: unknown, at: { operation: string; path: string })
   return new ToolError(known?.code ?? 'io.failed', `${at.operation} ${path}: ${text}`, {
     where: { file: path },
     cause: error,
+    ...(system.code === 'EIO' && { affects: 'disk' }),
     ...(hint ? { hint } : {}),
   });
 }

@@ -1,5 +1,5 @@
 /** Compares key, value and lease of every revision above the last compaction with the entry that wrote it. */
-import { showBytes } from '../../bytes/memory/order.ts';
+import { latin1, showBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { ErrorCode, Finding } from '../../errors.ts';
 import { Applier } from '../../store/apply/applier.ts';
@@ -46,7 +46,8 @@ export async function compareContent(subject: Subject): Promise<Coverage> {
   else if (hasUnexplained(best, input)) findings.unshift(describeUnexplained(best, input));
   const lost = findings.length === 0 ? await findLostWrite(subject, input, best) : undefined;
   if (lost) findings.push(describe(lost, input));
-  for (const finding of findings) subject.sink({ ...finding, where: { file: subject.file } });
+  for (const { key, ...finding } of findings)
+    subject.sink({ ...finding, where: { file: subject.file, ...(key && { key: latin1(key) }) } });
   return { revisionCount: input.revision - input.floor, comparedCount: input.revision - best.low };
 }
 
@@ -124,7 +125,7 @@ async function findLostWrite(
   return undefined;
 }
 
-type Description = Omit<Finding, 'where'>;
+type Description = Omit<Finding, 'where'> & { key?: Uint8Array | undefined };
 
 const lossy = (code: ErrorCode, message: string): Description => ({ code, severity: 'lossy', message });
 
@@ -133,19 +134,24 @@ function describe({ kind, index, revision }: Difference, input: AlignmentInput):
   const op = writeOf(v3RequestOf(entry!))!;
   if (kind === 'lost') {
     const message = `entry ${index} writes key ${showBytes(firstKeyOf(op))} after revision ${revision}, but the database lacks this write`;
-    return { ...lossy('agreement.lost-write', message), hint: LOST_HINT };
+    return { ...lossy('agreement.lost-write', message), hint: LOST_HINT, key: firstKeyOf(op) };
   }
   const puts = flatten(op).flatMap(({ requestPut }) => requestPut ?? []);
   for (const change of kind === 'content' ? input.revisions.changesAt(revision) : []) {
     const parts = puts.map((put) => differingPart(put, change)).filter((part) => part !== 'key');
     if (parts.length === 0 || parts.includes(undefined)) continue;
     const message = `the ${parts[0]} of key ${showBytes(keyOfChange(change))} at revision ${revision} differs from entry ${index} of the WAL`;
-    return lossy('agreement.content', message);
+    return { ...lossy('agreement.content', message), key: Buffer.from(keyOfChange(change)) };
   }
-  return lossy(
-    'agreement.content',
-    `${nameRevision(revision, input)} does not match entry ${index} of the WAL`,
-  );
+  const [first] = input.revisions.changesAt(revision);
+  const key = first && Buffer.from(keyOfChange(first));
+  return {
+    ...lossy(
+      'agreement.content',
+      `${nameRevision(revision, input)} does not match entry ${index} of the WAL`,
+    ),
+    key,
+  };
 }
 
 function describeAhead({ aheadCount, newestIndex }: Alignment, input: AlignmentInput): Description {

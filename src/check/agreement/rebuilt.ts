@@ -49,19 +49,19 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   const hasDenials = replay.counts.has('authEnable') && replay.rejected.length > 0;
   if (replay.ambiguous.length > 0 || hasDenials) return false;
 
-  const report = (name: string, problem: string): void => {
+  const report = (row: Stored | string, problem: string): void => {
+    const [name, where] = typeof row === 'string' ? [row, { file }] : [nameOf(row), { file, key: row.key }];
     const message = `${name} ${problem}, according to entries 1 to ${upTo} of the WAL`;
-    sink({ code: 'agreement.state', severity: 'lossy', where: { file }, message });
+    sink({ code: 'agreement.state', severity: 'lossy', where, message });
   };
   const stored = await liveKeysOf(rows, pacer);
   for (const [key, expected] of await liveKeysOf(rebuilt, pacer)) {
     const found = stored.get(key);
-    if (!found) report(nameOf(expected), 'is missing');
-    else if (Buffer.compare(found.bytes, expected.bytes) !== 0)
-      report(nameOf(found), 'has the wrong content');
+    if (!found) report(expected, 'is missing');
+    else if (Buffer.compare(found.bytes, expected.bytes) !== 0) report(found, 'has the wrong content');
     stored.delete(key);
   }
-  for (const surplus of stored.values()) report(nameOf(surplus), 'should not exist');
+  for (const surplus of stored.values()) report(surplus, 'should not exist');
 
   // etcd 3.4 can update the remaining buckets without advancing the consistent index, so they are not compared.
   if (schemaVersionOf(schema) === '3.4') return true;

@@ -1,5 +1,6 @@
 /** The `compare` command. */
 import { UsageError } from '../../errors.ts';
+import { isDirectoryKind } from '../../member/paths.ts';
 import type { CompareReport } from '../../ops/inspect/compare.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
@@ -27,7 +28,7 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const { compareMembers } = await import('../../ops/inspect/compare.ts');
   const report = await compareMembers(call.operands, await call.context());
-  if (report.members.length === 1 && !report.members[0]!.kind.endsWith(' directory'))
+  if (report.members.length === 1 && !isDirectoryKind(report.members[0]!.kind))
     throw new UsageError('usage.arguments', 'compare needs a second input');
   if (format === 'simple') writeReport(compareText(report));
   else print(format === 'json' ? compareDocument(report) : comparisonEntries(report));

@@ -1,7 +1,7 @@
 /** Creates the client of a `ctl` command from the global flags. */
 import { readFileSync } from 'node:fs';
 import type { Client, ClientOptions } from '../../client/client.ts';
-import { ToolError } from '../../errors.ts';
+import { isInaccessible, ToolError } from '../../errors.ts';
 import { type FlagValues, flagText } from '../flags.ts';
 import { writeError } from '../output.ts';
 import { CtlError, ctlErrorText } from './exit.ts';
@@ -27,7 +27,7 @@ export async function openClient(flags: Settings, stdin: CtlInput, defersLogin =
   } catch (error) {
     await client?.close();
     if (!(error instanceof ToolError)) throw error;
-    const ending = error.code.startsWith('io.') ? 'badArguments' : 'badConnection';
+    const ending = isInaccessible(error) ? 'badArguments' : 'badConnection';
     throw new CtlError(ending, ctlErrorText(error), { cause: error.cause });
   }
 }

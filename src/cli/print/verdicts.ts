@@ -7,7 +7,7 @@ import type { Finding } from '../../errors.ts';
 import type { CommandCall } from '../command.ts';
 import { writeReport } from '../output.ts';
 import { choosePrinter } from './printer.ts';
-import { findingLines, verifyEntry, verifyHeader, verifySummary } from './verify.ts';
+import { findingLines, verifyEntry, verifyHeader, verifyJson, verifySummary } from './verify.ts';
 
 /** Maximum number of findings printed per input. The rest are only counted. */
 const SHOWN_FINDINGS = 50;
@@ -46,12 +46,12 @@ export function verdictPrinter(
     add(report) {
       reports.push(report);
       if (isText) writeReport(verifySummary(report, SHOWN_FINDINGS));
-      else if (format === 'jsonl') writeReport(`${JSON.stringify(report)}\n`);
+      else if (format === 'jsonl') writeReport(`${JSON.stringify(verifyJson(report))}\n`);
     },
     end() {
       if (format === 'json') {
-        const [only] = reports;
-        writeReport(`${JSON.stringify(reports.length === 1 && !isList ? only : reports)}\n`);
+        const documents = reports.map(verifyJson);
+        writeReport(`${JSON.stringify(reports.length === 1 && !isList ? documents[0] : documents)}\n`);
       } else if (format === 'table' || format === 'fields')
         print({ entries: reports.map((report) => verifyEntry(report)) });
       return reports;

@@ -2,10 +2,11 @@
 import { basename, relative } from 'node:path';
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural, withCommas } from '../../bytes/text/humanize.ts';
+import { adviceText } from '../../check/advice.ts';
 import { type ClusterMatch, type LayerReport, type VerifyReport } from '../../check/report.ts';
-import { describeWhere, type Finding } from '../../errors.ts';
+import { describeWhere, type Finding, labelWhere } from '../../errors.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import type { ReportEntry } from './report.ts';
+import type { ReportEntry, ReportValue } from './report.ts';
 
 const LABEL_WIDTH = 9;
 /** Formats an indented, labelled line of a report. */
@@ -66,7 +67,7 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
     verdict === 'DAMAGED'
       ? ` (${withCommas(report.damageCount)} finding${report.damageCount === 1 ? '' : 's'})`
       : '';
-  return `${text}${verdict}${damage}: ${next}\n`;
+  return `${text}${verdict}${damage}: ${adviceText(next)}\n`;
 }
 
 function describeCluster({
@@ -84,28 +85,26 @@ function describeCluster({
 function comparedLine({ facts }: VerifyReport): string {
   const { revisionsCompared: compared, revisionsAboveCompaction: total, keysCompared } = facts;
   if (compared === undefined) return '';
-  const revisions = `${withCommas(Number(compared))} of ${withCommas(Number(total))} revisions above the last compaction`;
+  const revisions = `${withCommas(compared)} of ${withCommas(total!)} revisions above the last compaction`;
   return reportLine(
     'compared',
     `with the WAL: ${revisions}${keysCompared === 'all' ? ', and all live keys' : ''}`,
   );
 }
 
-function describeContent({ kind, facts }: VerifyReport): string {
-  const version = `, storage version ${facts['storageVersion'] ?? 'not read'}`;
+function describeContent({ kind, facts, layers }: VerifyReport): string {
+  const version = `, storage version ${facts.storageVersion ?? 'not read'}`;
   const parts = [kind === 'log directory' ? kind : `${kind}${version}`];
-  if (facts['revision'] !== undefined) {
+  if (facts.revision !== undefined) {
     const compact =
-      facts['compactRevision'] === undefined ? 'never compacted' : `compacted at ${facts['compactRevision']}`;
+      facts.compactRevision === undefined ? 'never compacted' : `compacted at ${facts.compactRevision}`;
+    parts.push(`revision ${facts.revision} (${compact})`, `${facts.keys} keys in ${facts.records} records`);
+  } else if (layers.some(({ layer, status }) => layer === 'content' && status === 'incomplete'))
+    parts.push('revision and number of keys unknown');
+  if (facts.consistentIndex !== undefined) parts.push(`consistent index ${facts.consistentIndex}`);
+  if (facts.logEnd !== undefined) {
     parts.push(
-      `revision ${facts['revision']} (${compact})`,
-      `${facts['keys']} keys in ${facts['records']} records`,
-    );
-  }
-  if (facts['consistentIndex'] !== undefined) parts.push(`consistent index ${facts['consistentIndex']}`);
-  if (facts['logEnd'] !== undefined) {
-    parts.push(
-      `WAL to entry ${facts['logLastIndex'] ?? 0} (committed: ${facts['logCommit']}, end: ${facts['logEnd']})`,
+      `WAL to entry ${facts.logLastIndex ?? 0} (committed: ${facts.logCommit}, end: ${facts.logEnd})`,
     );
   }
   return parts.join(', ');
@@ -139,6 +138,16 @@ export function verifyEntry({
     { field: 'Findings', column: 'findings', value: damageCount },
     { field: 'Bytes', column: 'bytes', value: totalBytes },
     ...(cluster ? [{ field: 'Cluster', column: 'cluster', value: describeCluster(cluster) }] : []),
-    { field: 'Next', column: 'next', value: next },
+    { field: 'Next', column: 'next', value: adviceText(next) },
   ];
+}
+
+/** Returns a finding as JSON has it. */
+export function findingJson({ affects: _, ...finding }: Finding): ReportValue {
+  return { ...finding, where: labelWhere(finding.where) };
+}
+
+/** Returns the report as JSON has it. */
+export function verifyJson(report: VerifyReport): object {
+  return { ...report, findings: report.findings.map(findingJson), next: adviceText(report.next) };
 }

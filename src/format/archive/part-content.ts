@@ -57,13 +57,13 @@ export class PartContent implements Part {
 
   /** Adds the part's name and the number of bytes read to an error. */
   #placed(error: unknown): unknown {
-    if (!(error instanceof CorruptError) || error.where?.unit !== undefined) return error;
+    if (!(error instanceof CorruptError) || error.where?.part !== undefined) return error;
     const size = this.sizeBytes === undefined ? '' : ` of ${this.sizeBytes}`;
     return new CorruptError(
       error.code,
       `${error.message}; read ${this.#doneBytes}${size} bytes of ${this.name}`,
       {
-        where: { ...error.where, unit: this.name },
+        where: { ...error.where, part: this.name },
         cause: error,
         ...(error.hint ? { hint: error.hint } : {}),
       },

@@ -7,8 +7,9 @@ import { compareRuns, showBytes } from '../../bytes/memory/order.ts';
 import {
   CorruptError,
   type ErrorCode,
-  type FindingSink,
+  type Finding,
   findingOf,
+  type FindingSink,
   type Severity,
   type Where,
 } from '../../errors.ts';
@@ -83,8 +84,8 @@ export class PageChecker {
   readonly #claims: ReachablePages | undefined;
   /** Name of the current bucket, for messages. */
   bucket = '';
-  /** Hint that is attached to the findings reported while this field is set. */
-  hint: string | undefined;
+  /** Fields that are added to the findings reported while this one is set. */
+  context: Pick<Finding, 'hint' | 'affects'> = {};
   /** Whether a finding more severe than a note was reported. */
   hasDamage = false;
 
@@ -104,7 +105,7 @@ export class PageChecker {
     if (!(error instanceof CorruptError)) throw error;
     if (!this.#report) throw error;
     this.hasDamage = true;
-    this.#report({ ...findingOf(error), ...this.#advice() });
+    this.#report({ ...findingOf(error), ...this.context });
   }
 
   /** Returns the location of byte `at`, counted from the start of the page. */
@@ -112,20 +113,22 @@ export class PageChecker {
     return {
       file: this.#file,
       offset: page.offset + at,
-      unit: `page ${page.id}`,
-      ...(this.bucket ? { field: `bucket ${this.bucket}` } : {}),
+      page: page.id,
+      ...(this.bucket ? { bucket: this.bucket } : {}),
     };
   }
 
-  found(code: ErrorCode, page: Page, message: string, at = 0, severity: Severity = 'lossy'): void {
-    const where = this.whereOf(page, at);
-    if (!this.#report) throw new CorruptError(code, message, { where, ...this.#advice() });
+  found(
+    code: ErrorCode,
+    page: Page,
+    message: string,
+    at = 0,
+    { severity = 'lossy', key }: { severity?: Severity; key?: string | undefined } = {},
+  ): void {
+    const where = { ...this.whereOf(page, at), ...(key !== undefined && { key }) };
+    if (!this.#report) throw new CorruptError(code, message, { where, ...this.context });
     this.hasDamage ||= severity !== 'note';
-    this.#report({ code, severity, where, message, ...this.#advice() });
-  }
-
-  #advice(): { hint?: string } {
-    return this.hint === undefined ? {} : { hint: this.hint };
+    this.#report({ code, severity, where, message, ...this.context });
   }
 
   /** Checks and claims a branch or leaf. Returns whether its elements are readable. */

@@ -168,7 +168,7 @@ export class BoltFile {
       if (page.isLeaf) return page;
       if (!page.isBranch || page.count === 0 || seen.has(id)) {
         throw new CorruptError('bolt.page.flags', `page ${id} is not a usable branch or leaf`, {
-          where: { file: this.source.name, offset: page.offset, unit: `page ${id}` },
+          where: { file: this.source.name, offset: page.offset, page: id },
         });
       }
       seen.add(id);

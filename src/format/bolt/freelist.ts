@@ -3,7 +3,7 @@
  * case every unreachable page is free.
  */
 import { readAt } from '../../bytes/disk/source.ts';
-import { CorruptError, type Finding } from '../../errors.ts';
+import { affectedBy, CorruptError, type Finding } from '../../errors.ts';
 import type { BoltFile } from './file.ts';
 import {
   FIRST_DATA_PAGE,
@@ -22,15 +22,15 @@ const IDS_PER_READ = 8192;
 const FREELIST_HINT = 'freelist damage affects no key; etcdkit defrag repairs it';
 
 /** Returns whether a finding concerns only the freelist of an intact tree. `defrag` repairs such damage. */
-export function isFreelistDamage({ hint }: Finding): boolean {
-  return hint === FREELIST_HINT;
+export function isFreelistDamage(finding: Finding): boolean {
+  return affectedBy(finding) === 'freelist';
 }
 
 /** Yields the ids of a stored freelist in file order. Throws `CorruptError`. */
 export function* readFreelist(file: BoltFile, id: number): Generator<number> {
   const page = new Page();
   file.pages.load(id, page);
-  const where = { file: file.source.name, offset: page.offset, unit: `page ${id}` };
+  const where = { file: file.source.name, offset: page.offset, page: id };
   if (page.selfId !== id) {
     throw new CorruptError('bolt.page.id', `page ${id} has a header with id ${page.selfId}`, { where });
   }
@@ -76,11 +76,11 @@ export function checkFreelist(file: BoltFile): boolean {
   const { checker, live } = file;
   if (live.freelist === undefined) return true;
   // Suggest a repair only if the tree is intact. In a damaged tree, unreachable pages may hold lost keys.
-  if (!checker.hasDamage) checker.hint = FREELIST_HINT;
+  if (!checker.hasDamage) checker.context = { hint: FREELIST_HINT, affects: 'freelist' };
   try {
     return compareWithTree(file, live.freelist);
   } finally {
-    checker.hint = undefined;
+    checker.context = {};
   }
 }
 

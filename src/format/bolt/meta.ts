@@ -176,6 +176,7 @@ function noMeta(source: Source, first: MetaSlot): CorruptError | UnsupportedErro
     return new CorruptError('bolt.meta.none', `${source.name} is an SQLite database, not a bbolt database`, {
       where: { file: source.name, offset: 0 },
       hint: 'k3s uses SQLite instead of etcd by default; to restore it, stop k3s and copy the database to server/db/state.db',
+      affects: 'format',
       upstream,
     });
   }
@@ -196,7 +197,7 @@ export function checkMetas(source: Source, metas: Metas, report: (finding: Findi
       report({
         code,
         severity: 'lossy',
-        where: { file: source.name, offset: at, unit: `page ${page}` },
+        where: { file: source.name, offset: at, page },
         message,
       });
     if (!slot.meta) {

@@ -69,7 +69,7 @@ export class Node {
   /** Creates a node that shares the memory of `page`. Throws `CorruptError` if an element points outside the page. */
   static ofPage(page: Page, file: string): Node {
     const { isLeaf, id } = page;
-    const where = { file, offset: page.offset, unit: `page ${id}` };
+    const where = { file, offset: page.offset, page: id };
     if (!isLeaf && !page.isBranch) {
       const message = `page ${id} is a ${pageTypeName(page.flags)} page, expected branch or leaf`;
       throw new CorruptError('bolt.page.flags', message, { where });

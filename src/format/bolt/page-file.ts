@@ -164,7 +164,7 @@ export class PageFile {
     return new CorruptError('bolt.page.bounds', message, {
       where: {
         file: this.source.name,
-        unit: `page ${id}`,
+        page: id,
         ...(Number.isSafeInteger(offset) ? { offset } : {}),
       },
     });

@@ -104,7 +104,7 @@ export class RawPages {
     message: string,
     upstream: string,
   ): CorruptError {
-    const where = { file: this.#source.name, offset: id * this.#pageSize, unit: `page ${id}` };
+    const where = { file: this.#source.name, offset: id * this.#pageSize, page: id };
     return new CorruptError(code, message, { where, upstream });
   }
 }
@@ -157,7 +157,7 @@ export function findOutside(page: Page, file: string): Finding | undefined {
   if (!page.isLeaf && !page.isBranch) return undefined;
   for (const { index, at, isOutside } of elementsOf(page)) {
     if (!isOutside) continue;
-    const where = { file, offset: page.fileOffset(at), unit: `page ${page.id}` };
+    const where = { file, offset: page.fileOffset(at), page: page.id };
     const message = `item ${index} of page ${page.id} lies outside the page`;
     return { code: 'bolt.page.element', severity: 'lossy', where, message };
   }

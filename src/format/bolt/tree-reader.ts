@@ -124,7 +124,7 @@ export class TreeReader {
       'bolt.page.depth',
       `the tree is deeper than ${TREE_DEPTH_MAX} levels at page ${id}`,
       {
-        where: { file, unit: `page ${id}` },
+        where: { file, page: id },
       },
     );
   }

@@ -54,7 +54,7 @@ export class TransactionPages implements TreePages {
       'bolt.page.depth',
       `the tree is deeper than ${TREE_DEPTH_MAX} levels at page ${id}`,
       {
-        where: { file: this.file, unit: `page ${id}` },
+        where: { file: this.file, page: id },
       },
     );
   }

@@ -352,7 +352,7 @@ async function findFreePages(file: BoltFile, pacer: Pacer): Promise<FreePages> {
 async function claimBucket(file: BoltFile, bucket: Bucket, pacer: Pacer, depth = 1): Promise<void> {
   if (depth > TREE_DEPTH_MAX) {
     throw new CorruptError('bolt.page.depth', `buckets are nested more than ${TREE_DEPTH_MAX} levels deep`, {
-      where: { file: file.source.name, unit: `page ${bucket.pageId}` },
+      where: { file: file.source.name, page: bucket.pageId },
     });
   }
   const nested: Bucket[] = [];

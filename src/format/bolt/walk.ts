@@ -136,7 +136,7 @@ export class LeafWalk {
           'bolt.page.depth',
           `the tree is deeper than ${TREE_DEPTH_MAX} levels at page ${id}`,
           {
-            where: { file: this.#pages.source.name, offset: page.offset, unit: `page ${id}` },
+            where: { file: this.#pages.source.name, offset: page.offset, page: id },
           },
         ),
       );

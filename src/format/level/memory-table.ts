@@ -5,7 +5,7 @@
 import type { Source } from '../../bytes/disk/source.ts';
 import { Cursor } from '../../bytes/memory/cursor.ts';
 import { compareRuns } from '../../bytes/memory/order.ts';
-import { CorruptError, type Where } from '../../errors.ts';
+import { affectedBy, CorruptError, type Where } from '../../errors.ts';
 import { BATCH_HEAD, ROW_TYPE } from './layout.ts';
 import type { LevelVersion } from './manifest.ts';
 import { type FaultSink, type RecordLogEnd, RecordReader } from './record-log.ts';
@@ -43,7 +43,7 @@ export class MemoryTable {
       try {
         this.#addBatch(this.#keep(record), where, fault);
       } catch (error) {
-        if (!(error instanceof CorruptError) || error.code.startsWith('level.')) throw error;
+        if (!(error instanceof CorruptError) || affectedBy(error) === 'level') throw error;
         const message = `a batch of rows is malformed: ${error.message}`;
         fault(new CorruptError('level.log.batch', message, { where, cause: error }));
       }

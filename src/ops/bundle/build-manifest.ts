@@ -83,7 +83,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
       clusterId: metadata?.clusterId,
       memberId: metadata?.nodeId,
       memberName: schema?.members.find(({ id }) => id === metadata?.nodeId)?.name || undefined,
-      revision: typeof revision === 'number' ? revision : undefined,
+      revision,
       compactRevision: hashKv?.compactRevision,
       consistentIndex: schema?.consistentIndex,
       hashKv,

@@ -1,5 +1,5 @@
 /** Compares a manifest with the unpacked parts and with the result of `verify`. */
-import type { VerifyReport } from '../../check/report.ts';
+import type { Facts } from '../../check/report.ts';
 import { type FindingSink, findingOf, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME } from './manifest.ts';
@@ -86,9 +86,9 @@ const FACTS: readonly Fact[] = [
  * Reports values in the manifest that contradict the data. The digest of the manifest cannot detect them if the
  * manifest was rewritten with a new digest.
  */
-export function checkFacts(manifest: Manifest, facts: VerifyReport['facts'], sink: FindingSink): void {
+export function checkFacts(manifest: Manifest, facts: Facts, sink: FindingSink): void {
   for (const [name, of, reported = name] of FACTS) {
-    const [said, found] = [of(manifest), facts[reported]];
+    const [said, found] = [of(manifest), facts[reported as keyof Facts]];
     if (said === undefined || found === undefined || said === found) continue;
     const message = `the manifest says ${name} ${said}, but it is ${found}`;
     sink({

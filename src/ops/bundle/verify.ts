@@ -8,7 +8,7 @@ import { entryAt } from '../../bytes/disk/directory.ts';
 import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { digestHint } from '../../check/advice.ts';
+import { type AdvisedStep, digestHint } from '../../check/advice.ts';
 import { Findings, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
 import { reportOf, stepAfter } from '../../check/verdict.ts';
 import { verify } from '../../check/verify.ts';
@@ -137,7 +137,7 @@ class BundleCheck {
   }
 
   /** Recomputes the KV hash, because operators compare the manifest's value between members. */
-  async #hashFacts({ hashKv: stated }: Manifest): Promise<VerifyReport['facts']> {
+  async #hashFacts({ hashKv: stated }: Manifest): Promise<object> {
     const [part] = this.#archive.databases;
     if (!stated || !part || !this.#layers.has('content')) return {};
     const { signal, progress } = this.#context;
@@ -285,10 +285,15 @@ class BundleCheck {
       path: this.#path,
       findings: report.findings.map((finding) => this.#placed(finding)),
     };
-    if (first && databases.length > 1 && report.damageCount === 0) return { ...placed, next: SEVERAL_NEXT };
-    if (first) return failure?.hint ? { ...placed, next: failure.hint } : placed;
+    if (first && databases.length > 1 && report.damageCount === 0)
+      return { ...placed, next: { step: { kind: 'hint', hint: SEVERAL_NEXT } } };
+    if (first) return failure?.hint ? { ...placed, next: { step: stepAfter(failure) } } : placed;
     const hint = report.findings.findLast((finding) => finding.hint !== undefined)?.hint;
-    const next = hint ?? (failure ? stepAfter(failure) : 'use another backup');
+    const step: AdvisedStep =
+      hint === undefined && failure
+        ? stepAfter(failure)
+        : { kind: 'hint', hint: hint ?? 'use another backup' };
+    const next = { step };
     const { kind = 'unknown', bytes = placed.bytes, totalBytes = placed.totalBytes } = this.#unreadable ?? {};
     return { ...placed, kind, bytes, totalBytes, verdict: 'UNREADABLE', next };
   }

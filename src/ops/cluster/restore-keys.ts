@@ -6,9 +6,9 @@
 import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
-import { grantLease, hasLease, inParts, isTooLarge, readKeys } from '../../client/kv.ts';
+import { grantLease, hasLease, inParts, isEtcdError, isTooLarge, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
-import { CorruptError, type Finding, ToolError, UsageError } from '../../errors.ts';
+import { CorruptError, type Finding, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
@@ -202,7 +202,7 @@ async function explainDifference(
 async function writePart(part: readonly SourceKey[], running: Run): Promise<never[]> {
   try {
     await putKeys(part, running).catch(async (error: unknown) => {
-      if (!(error instanceof ToolError) || !error.message.includes('lease not found')) throw error;
+      if (!isEtcdError(error, 'lease not found')) throw error;
       await forgetEndedLeases(part, running);
       await putKeys(part, running);
     });

@@ -1,6 +1,7 @@
 /** The preview of `kv restore`: chooses an action for each key from the state of the cluster alone. */
 import { compareBytes } from '../../bytes/memory/order.ts';
 import type { Client } from '../../client/client.ts';
+import { isEtcdError } from '../../client/kv.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
 import { batchesOf, type KeySource, readBatch, type SourceKey } from './restore-source.ts';
@@ -103,7 +104,7 @@ async function readAtPreview(
   try {
     return await readBatch(client, batch, revision);
   } catch (error) {
-    if (!(error instanceof ToolError) || !error.message.includes('has been compacted')) throw error;
+    if (!isEtcdError(error, 'has been compacted')) throw error;
     const reason = `revision ${revision} is compacted, so deletions since the preview are unknown`;
     throw new RefusedError('kv.preview', `nothing was written: ${reason}`, {
       hint: REVIEW_AGAIN,

@@ -10,7 +10,7 @@ import type { Source } from '../../bytes/disk/source.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised, restoreCommand } from '../../check/advice.ts';
+import { advised, recoverCommand, restoreCommand } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
 import { checkSize } from '../../check/database.ts';
 import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
@@ -37,7 +37,6 @@ import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
-import { recoverCommand } from '../recover-summary.ts';
 import { isDirectory } from '../snapshot/restore/directory.ts';
 import { writeBackup } from '../write-backup.ts';
 import { type EditChanges, makeChanges } from './edit/changes.ts';
@@ -157,20 +156,21 @@ export function editOutputOf(
 
 function inPlaceError(dataDir: string, walDir: string | undefined): RefusedError {
   const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
-  const hint = [
-    'stop etcd on all members, copy their data directories to one host, and find the newest:',
-    '  etcdkit compare DIR...',
-    'edit the newest, with the changes of this command:',
-    `  etcdkit edit ${pathArgument(dataDir)}${wal} -o edited.db CHANGES`,
-    'restore all members from the result:',
-    `  ${restoreCommand('edited.db', [dataDir])}`,
+  const steps = [
+    {
+      text: 'stop etcd on all members, copy their data directories to one host, and find the newest',
+      command: 'etcdkit compare DIR...',
+    },
+    {
+      text: 'edit the newest, with the changes of this command',
+      command: `etcdkit edit ${pathArgument(dataDir)}${wal} -o edited.db CHANGES`,
+    },
+    { text: 'restore all members from the result', command: restoreCommand('edited.db', [dataDir]) },
   ];
   return new RefusedError(
     'edit.in-place',
     `cannot edit ${dataDir} in place: raft would not know of the edit`,
-    {
-      hint: hint.join('\n'),
-    },
+    { steps },
   );
 }
 

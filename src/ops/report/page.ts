@@ -2,9 +2,11 @@
 import { createHash } from 'node:crypto';
 import { plural, withCommas } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
+import { adviceParts } from '../../check/advice.ts';
 import { worstOutcome } from '../../check/outcome.ts';
-import type { VerifyReport } from '../../check/report.ts';
-import { CODES } from '../../errors.ts';
+import type { Facts, VerifyReport } from '../../check/report.ts';
+import { describeCode } from '../../errors.ts';
+import { isDirectoryKind } from '../../member/paths.ts';
 import { CHANGES, type ChangeCounts, sumOf } from '../inspect/diff/group-counts.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, Markup, markup, sizeData } from './markup.ts';
@@ -24,7 +26,7 @@ const FACTS = {
   leases: 'leases',
   members: 'members',
   consistentIndex: 'consistent index',
-};
+} satisfies Partial<Record<keyof Facts, string>>;
 
 export function renderPage({ verified, space, pages, other }: Figures, redaction: Redaction): string {
   const hash = createHash('sha256').update(STYLESHEET).digest('base64');
@@ -43,25 +45,24 @@ export function renderPage({ verified, space, pages, other }: Figures, redaction
     <title>${verified.verdict}: ${verified.path}</title><style>${new Markup(STYLESHEET)}</style></head><body>
     <header><h1><small>etcdkit report</small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav></header>
-    <main>${verdict(verified, redaction)}${facts(verified)}
+    <main>${verdict(verified)}${facts(verified)}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
-    ${verified.kind.endsWith(' directory') && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
+    ${isDirectoryKind(verified.kind) && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
     </footer></body></html>`;
   return `${page.text}\n`;
 }
 
 function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: T) => Markup): Markup {
   if (typeof figures === 'object') return render(figures);
-  return markup`<p class="note">Not available: ${CODES[figures]} (${figures}).</p>`;
+  return markup`<p class="note">Not available: ${describeCode(figures)} (${figures}).</p>`;
 }
 
-function verdict(report: VerifyReport, redaction: Redaction): Markup {
+function verdict(report: VerifyReport): Markup {
   const { verdict, damageCount, layers, starts } = report;
-  const next = redaction
-    .advice(report.next)
-    .split(/(?<=: )(etcdkit .+?)(?:; |$)/s)
-    .map((part, i) => (i % 2 === 0 ? part : markup`<code class="command">${part}</code>`));
+  const next = adviceParts(report.next, { hidesLosses: true }).map((part) =>
+    typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
+  );
   const checked = layers
     .filter(({ status }) => status !== 'skipped')
     .map(({ layer, status, fatal, lossy }) => {
@@ -82,11 +83,11 @@ function facts({ kind, facts, totalBytes }: VerifyReport): Content {
   const fact = (label: string, value: Content): Markup =>
     markup`<div><dt>${label}</dt><dd>${value}</dd></div>`;
   const numbers = Object.entries(FACTS).map(([name, label]) => {
-    const value = facts[name];
+    const value = facts[name as keyof typeof FACTS];
     return typeof value === 'number' && fact(label, countData(value));
   });
   // A damaged version field can hold other stored bytes.
-  const version = /^\d+\.\d+\.\d+/.exec(String(facts['clusterVersion']))?.[0];
+  const version = /^\d+\.\d+\.\d+/.exec(String(facts.clusterVersion))?.[0];
   return markup`<dl id="facts">${fact(kind, sizeData(totalBytes))}${numbers}${version && fact('cluster version', version)}</dl>`;
 }
 
@@ -96,10 +97,9 @@ function findings({ path, findings, layers }: VerifyReport, redaction: Redaction
     .toSorted((a, b) => Number(a.severity === 'note') - Number(b.severity === 'note'))
     .slice(0, FINDINGS_SHOWN)
     .map((finding) => {
-      const { message, hint, place } = redaction.finding(finding);
+      const { message, place } = redaction.finding(finding);
       return markup`<li><b class="${finding.severity === 'note' ? 'note' : 'bad'}">${finding.severity}</b>
-        <div><code>${finding.code}</code> ${message}<p class="note">${place}</p>
-        ${hint !== '' && hint.split('\n').map((line) => markup`<p class="note">Hint: ${line}</p>`)}</div></li>`;
+        <div><code>${finding.code}</code> ${message}<p class="note">${place}</p></div></li>`;
     });
   const list = (shown: Markup[]): Markup => markup`<ul class="findings">${shown}</ul>`;
   const more = items.splice(FINDINGS_EXPANDED);
@@ -116,7 +116,7 @@ function differences(
   const { verified, diff } = other;
   const isSound = worstOutcome([first, verified]) === 'good';
   return markup`<p class="note">From ${first.path} to ${verified.path}. The verdict on the second input:</p>
-    ${verdict(verified, redaction)}${verified.findings.length > 0 && findings(verified, redaction)}
+    ${verdict(verified)}${verified.findings.length > 0 && findings(verified, redaction)}
     ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
     ${ifRead(diff, (read) => changes(read, redaction))}
     <p class="note">To compare the values, run <code>etcdkit diff ${pathArgument(first.path)} ${pathArgument(verified.path)} --values</code></p>`;

@@ -39,13 +39,13 @@ export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup 
 
 /** Draws the file as one bar of live records, history, overhead and free space. */
 function drawParts({ parts, total, sizeBytes }: SpaceFigures): Markup {
-  const unused = parts.filter(({ what }) => what.startsWith('free ') || what === 'preallocated');
+  const unused = parts.filter(({ use }) => use !== undefined);
   const free = unused.reduce((sum, { bytes }) => sum + bytes, 0);
   const shares: Array<[type: string, label: string, bytes: number]> = [
     ['leaf', 'live records', total.liveBytes],
     ['overflow', 'history and tombstones', total.historyBytes + total.tombstoneBytes],
     ['other', 'overhead and other', Math.max(0, sizeBytes - bytesOf(total) - free)],
-    ['free', unused.some(({ what }) => what.includes('lost')) ? 'free or lost' : 'free', free],
+    ['free', unused.some(({ use }) => use === 'unknown') ? 'free or lost' : 'free', free],
   ];
   let x = 0;
   const bars = shares.map(([type, , bytes]) => {

@@ -1,5 +1,6 @@
 /** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
 import { type Stats, statSync } from 'node:fs';
+import { adviceText } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
@@ -62,7 +63,11 @@ export function checkedBackup(report: VerifyReport): CheckedBackup {
   const finding = findings.find(countsAsDamage);
   const problem = finding
     ? { code: finding.code, message: finding.message }
-    : { message: cluster ? `not of the cluster at ${cluster.endpoint}: ${cluster.reason}` : report.next };
+    : {
+        message: cluster
+          ? `not of the cluster at ${cluster.endpoint}: ${cluster.reason}`
+          : adviceText(report.next),
+      };
   return {
     path,
     state,
@@ -71,7 +76,7 @@ export function checkedBackup(report: VerifyReport): CheckedBackup {
     modifiedMs: stat && Math.floor(stat.mtimeMs),
     sizeBytes: stat?.size,
     identity: stat && `${stat.dev} ${stat.ino}`,
-    revision: state === 'good' && facts['revision'] !== undefined ? Number(facts['revision']) : undefined,
+    revision: state === 'good' ? facts.revision : undefined,
     problem: state === 'good' ? undefined : problem,
   };
 }

@@ -44,7 +44,7 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
     staged.seal();
     const { facts } = await assertBackupUndamaged(staged.temporary, context);
-    return { ...fetched, revision: Number(facts['revision'] ?? 0), keyCount: Number(facts['keys'] ?? 0) };
+    return { ...fetched, revision: facts.revision ?? 0, keyCount: facts.keys ?? 0 };
   });
   return { ...saved, endpoint, output, tookMs: performance.now() - began };
 }

@@ -187,7 +187,7 @@ async function restoreBackup(
       context,
     );
     const result = options.isDryRun ? await rehearsePlan(plan, context) : await build(plan, options, context);
-    if (!options.isDryRun) logPaths('restored snapshot', path, plan.locals, options, context);
+    if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
     return reportOf(plan, result, options, began);
   } catch (error) {
     throw await explain(error, { path, digest, signal: context.signal });
@@ -202,7 +202,7 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
       context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
     }
   }
-  logPaths('restoring snapshot', path, planned.locals, options, context);
+  logPaths('restoring', path, planned.locals, options, context);
   return planned;
 }
 

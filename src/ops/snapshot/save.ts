@@ -78,7 +78,8 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       base.assertUnchanged();
       return backup;
     });
-    return { ...replay, ...written, path: dataDir, output, tookMs: performance.now() - began };
+    const warnings = replay.loss === undefined ? replay.warnings : [...replay.warnings, replay.loss];
+    return { ...replay, ...written, warnings, path: dataDir, output, tookMs: performance.now() - began };
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
   }

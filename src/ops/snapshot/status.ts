@@ -9,7 +9,7 @@ import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { withFileCause } from '../../check/file-cause.ts';
-import { CorruptError, type Finding } from '../../errors.ts';
+import { CorruptError, type Finding, labelWhere } from '../../errors.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import type { Context } from '../../input/context.ts';
@@ -129,7 +129,7 @@ function readRevisions(
 }
 
 function integrityError(database: Database, errors: Finding[], count: number): CorruptError {
-  const lines = errors.map((error) => `${error.where.unit ?? ''}: ${error.message}`);
+  const lines = errors.map((error) => `${labelWhere(error.where).unit ?? ''}: ${error.message}`);
   if (count > errors.length) lines.push(`and ${count - errors.length} more`);
   const [first] = errors as [Finding];
   const more = count > 1 ? `, and ${plural(count - 1, 'more finding')}` : '';

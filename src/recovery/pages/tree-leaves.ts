@@ -60,13 +60,13 @@ export async function readLeaves(
     if (last && (isRevisionEnd || isLost)) last.isRevisionEnd = isRevisionEnd;
     holeStart = last ? last.main + Number(isRevisionEnd) : 1;
   };
-  let damagedPage: string | undefined;
+  let damagedPage: number | undefined;
   let damage: Finding | undefined;
   const checker = new PageChecker({
     file: origin.path,
     claims: bolt.claims,
     report(finding) {
-      damagedPage = finding.where.unit;
+      damagedPage = finding.where.page;
       damage ??= finding;
     },
   });
@@ -74,7 +74,7 @@ export async function readLeaves(
   const reader = new LeafReader(origin);
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
-    const isIntact = read.isIntact && damagedPage !== `page ${leaf.id}`;
+    const isIntact = read.isIntact && damagedPage !== leaf.id;
     if (!isIntact) addToHole(leaves.bounds.low, leaf.isInline);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.
     if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);

@@ -36,8 +36,7 @@ export interface StateTree {
 /** Reads the live tree without its records. Returns undefined if the root page holds no bucket of etcd. */
 export async function readStateTree(source: Source, pacer: Pacer): Promise<StateTree | undefined> {
   const damaged = new Set<string>();
-  const report: FindingSink = ({ severity, where }) => {
-    const bucket = /^bucket (\w+)/.exec(where.field ?? '')?.[1];
+  const report: FindingSink = ({ severity, where: { bucket } }) => {
     if (severity !== 'note' && bucket !== undefined) damaged.add(bucket);
   };
   const bolt = new BoltFile(source, { report });

@@ -104,7 +104,7 @@ export function readEvents(
   const range = { from: encodeRevision(from, 0), to: encodeRevision(end, 0) };
   for (const { key, value } of backend.scan('key', range)) {
     const problem = record.decodeRevision(key, 0, key.length) ?? record.decodeValue(value, 0, value.length);
-    if (problem) throw new CorruptError('mvcc.value', problem, { where: { field: 'bucket key' } });
+    if (problem) throw new CorruptError('mvcc.value', problem, { where: { bucket: 'key' } });
     if (record.main !== last && (wantedBytes >= wantedBytesMax || readBytes >= readBytesMax))
       return { events, nextRevision: record.main };
     last = record.main;

@@ -85,7 +85,7 @@ function assertRowCount(directory: LevelDirectory, bucket: string, count: number
     'level.row.missing',
     `bucket ${bucket} has ${count} rows, but ${expected} were written`,
     {
-      where: { field: `bucket ${bucket}` },
+      where: { bucket },
     },
   );
 }

@@ -115,7 +115,7 @@ const view = new RecordView();
 /** Decodes a record into a shared view, which is valid until the next call. Throws `CorruptError`. */
 export function viewKeyValue(bytes: Uint8Array): RecordView {
   const problem = view.decodeValue(bytes, 0, bytes.length);
-  if (problem) throw new CorruptError('mvcc.value', problem, { where: { field: 'bucket key' } });
+  if (problem) throw new CorruptError('mvcc.value', problem, { where: { bucket: 'key' } });
   return view;
 }
 

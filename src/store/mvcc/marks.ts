@@ -36,7 +36,7 @@ export function decodeMark(value: Uint8Array, key: string, file = 'the database'
       'mvcc.compaction',
       `${key} is malformed: ${problem ?? `its sub revision is ${record.sub}`}`,
       {
-        where: { file, field: `bucket meta, key ${key}` },
+        where: { file, bucket: 'meta', field: `key ${key}` },
       },
     );
   }

@@ -36,7 +36,7 @@ export function lastRecordRevision(
 export function newestRevision(bolt: BoltFile): number {
   const last = lastRecordRevision(bolt, (problem) => {
     throw new CorruptError('mvcc.revision-key', problem, {
-      where: { file: bolt.source.name, field: 'bucket key' },
+      where: { file: bolt.source.name, bucket: 'key' },
     });
   });
   return Math.max(last, compactRevisionOf(readMarks(bolt)));

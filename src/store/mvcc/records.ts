@@ -49,6 +49,6 @@ export async function eachRecord(
 /** Returns the error for a malformed record. `at` is the file offset of its value. */
 export function malformedRecord(problem: string, at?: number): CorruptError {
   return new CorruptError('mvcc.value', problem, {
-    where: { field: 'bucket key', ...(at === undefined || at < 0 ? {} : { offset: at }) },
+    where: { bucket: 'key', ...(at === undefined || at < 0 ? {} : { offset: at }) },
   });
 }

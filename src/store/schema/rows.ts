@@ -23,7 +23,7 @@ export interface Row {
 /** Returns the location of a row, for findings. */
 export function placeOf({ pageId, offset }: Row): Where {
   return {
-    ...(pageId === undefined ? {} : { unit: `page ${pageId}` }),
+    ...(pageId === undefined ? {} : { page: pageId }),
     ...(offset === undefined ? {} : { offset }),
   };
 }

@@ -3,7 +3,14 @@
  * server/storage/schema, server/etcdserver/version.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
-import { CorruptError, type ErrorCode, type FindingSink, findingOf, ToolError } from '../../errors.ts';
+import {
+  CorruptError,
+  type ErrorCode,
+  findingOf,
+  type FindingSink,
+  labelWhere,
+  ToolError,
+} from '../../errors.ts';
 import { type User, user as userMessage, type Role, role as roleMessage } from '../../format/proto/authpb.ts';
 import { type JsonObject, parseJson } from '../../format/proto/json-ids.ts';
 import { decodeConfState, decodeMember, isObject, type Member } from '../../format/proto/member-json.ts';
@@ -94,9 +101,13 @@ class SchemaReader {
       const where = {
         file: this.#file,
         ...placeOf(row),
-        field: `bucket ${bucket}, key ${JSON.stringify(name)}`,
+        bucket,
+        field: `key ${JSON.stringify(name)}`,
       };
-      const damage = new CorruptError(code, `${where.field}: ${error.message}`, { where, cause: error });
+      const damage = new CorruptError(code, `${labelWhere(where).field}: ${error.message}`, {
+        where,
+        cause: error,
+      });
       if (!this.#report) throw damage;
       this.#report(findingOf(damage));
       return undefined;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { CorruptError } from '../../../src/errors.ts';
+import { CorruptError, labelWhere } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { readFreelist } from '../../../src/format/bolt/freelist.ts';
 import { Page } from '../../../src/format/bolt/page.ts';
@@ -13,7 +13,9 @@ import { damage, type Edit } from '../../support/mutate.ts';
 
 /** Returns the codes and pages reported by a full check of `bytes`. */
 function found(bytes: Uint8Array): string[] {
-  return readBolt(new MemorySource(bytes)).findings.map(({ code, where }) => `${code} ${where.unit}`);
+  return readBolt(new MemorySource(bytes)).findings.map(
+    ({ code, where }) => `${code} ${labelWhere(where).unit}`,
+  );
 }
 
 // `damage` copies with `slice`, which on a Buffer would share memory.
@@ -111,7 +113,7 @@ const CORRUPTIONS: ReadonlyArray<Edit & { finds: string[] }> = [
 for (const { finds, ...edit } of CORRUPTIONS) {
   test(`corruption: ${edit.what}`, () => {
     const { findings } = readBolt(new MemorySource(damage(SMALL, edit)));
-    const lines = findings.map(({ code, where, message }) => `${code} ${where.unit}: ${message}`);
+    const lines = findings.map(({ code, where, message }) => `${code} ${labelWhere(where).unit}: ${message}`);
     for (const expected of finds)
       assert.ok(
         lines.some((line) => line.startsWith(expected)),
@@ -310,8 +312,8 @@ test('throws the first damage with its location if there is no sink', () => {
       assert.deepEqual(error.where, {
         file: 'memory',
         offset: 5 * 1024 + 32,
-        unit: 'page 5',
-        field: 'bucket b',
+        page: 5,
+        bucket: 'b',
       });
       return true;
     },

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { MemorySource, openFile, type Source } from '../../../src/bytes/disk/source.ts';
+import { labelWhere } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';
 import { boltFile, type BoltReading, latin1, readBolt } from '../../support/bolt-spec.ts';
@@ -172,7 +173,7 @@ test('reports pages beyond the file without allocating for a huge high-water mar
   const content = boltFile({ root: 2, highWaterMark: 3, pages, metas: [{}, { highWaterMark: 2 ** 40 }] });
   const { findings, file } = readBolt(new MemorySource(content));
   assert.deepEqual(
-    findings.map(({ code, where }) => [code, where.unit]),
+    findings.map(({ code, where }) => [code, labelWhere(where).unit]),
     [['bolt.page.bounds', 'page 4000000000']],
   );
   assert.ok(file.claims.highWaterMark < 10);

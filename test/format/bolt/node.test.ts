@@ -55,7 +55,7 @@ test('rejects other page types and elements that point outside the page', () => 
     assert.throws(
       () => Node.ofPage(damaged, 'f'),
       (error) => {
-        assert.deepEqual((error as { where?: unknown }).where, { file: 'f', offset: 2048, unit: 'page 2' });
+        assert.deepEqual((error as { where?: unknown }).where, { file: 'f', offset: 2048, page: 2 });
         return true;
       },
     );

@@ -164,7 +164,7 @@ test('rejects pages and overflow outside the database or the file', () => {
     (error) => {
       assert.deepEqual((error as { where?: unknown }).where, {
         file: 'memory',
-        unit: 'page 2',
+        page: 2,
         offset: 2 * 1024 + 12,
       });
       return true;

@@ -328,7 +328,7 @@ test('a meta page torn at any byte leaves the old state or the new one', async (
     image.set(meta.bytes.subarray(0, size), meta.position);
     const state = readBolt(new MemorySource(image));
     assert.deepEqual(
-      state.findings.filter(({ where }) => where.unit !== 'page 0'),
+      state.findings.filter(({ where }) => where.page !== 0),
       [],
       `torn after ${size} bytes`,
     );

@@ -50,9 +50,7 @@ test('reports the same for a compressed backup as for the backup, and names the 
     const report = await verifyBundle(packed, { layers, onFinding }, context);
     assert.equal(report.verdict, 'DAMAGED');
     assert.deepEqual(told, report.findings);
-    assert.ok(
-      report.findings.some(({ where }) => where.file === `${packed}: b.db` && where.unit === 'page 5'),
-    );
+    assert.ok(report.findings.some(({ where }) => where.file === `${packed}: b.db` && where.page === 5));
     const roots = [`${packed}: b.db`, packed, plain];
     assert.deepEqual(saying(report, roots), saying(await verify(plain, { layers }), roots));
   }
@@ -106,7 +104,7 @@ test('reports the lost pages of a damaged .gz', async (t) => {
     const { verdict, findings } = await verifyBundle(path, { layers }, context);
     assert.equal(verdict, 'DAMAGED');
     assert.equal(findings[0]?.code, 'bundle.gzip');
-    assert.ok(findings.some(({ where }) => where.unit === 'page 99'));
+    assert.ok(findings.some(({ where }) => where.page === 99));
   }
 });
 

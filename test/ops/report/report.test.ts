@@ -284,7 +284,7 @@ test('hides the names of keys, prefixes, namespaces and custom resources', async
 
 test('hides the keys that findings name', async () => {
   const path = backupOf([put(2, '/payroll/a', { lease: 7n }), deletion(3, '/payroll/b')]);
-  assert.match(unescaped(await htmlOf(path)), /deletes key "\/payroll\/b"/);
+  assert.match(unescaped(await htmlOf(path)), /deletes nothing: key "\/payroll\/b"/);
   const hidden = await htmlOf(AFTER, { other: path, hidesKeys: true });
   assert.match(hidden, /mvcc\.tombstone.*mvcc\.lease/);
   assert.equal(findLeak(hidden, ['payroll']), undefined);

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
 import { Pacer } from '../../../src/bytes/work/pacer.ts';
-import { CorruptError, ToolError, UsageError } from '../../../src/errors.ts';
+import { CorruptError, labelWhere, ToolError, UsageError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { openDatabase } from '../../../src/store/database.ts';
@@ -200,7 +200,7 @@ describe('rejects', () => {
       await assert.rejects(hashAt(bolt([...three, record]), 0), (error: unknown) => {
         assert.ok(error instanceof CorruptError);
         assert.match(error.message, message);
-        assert.match(error.where?.unit ?? '', /^page \d+$/);
+        assert.match(labelWhere(error.where ?? {}).unit ?? '', /^page \d+$/);
         return true;
       });
     });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CorruptError } from '../../../src/errors.ts';
+import { CorruptError, labelWhere } from '../../../src/errors.ts';
 import { compactRevisionOf, encodeMark, readMarks } from '../../../src/store/mvcc/marks.ts';
 import { buildDatabase, compactedAt, metaRows, openBytes, text } from '../database-builder.ts';
 
@@ -35,7 +35,7 @@ for (const key of ['scheduledCompactRev', 'finishedCompactRev']) {
           assert.ok(error instanceof CorruptError);
           assert.equal(error.code, 'mvcc.compaction');
           assert.match(error.message, message);
-          assert.equal(error.where?.field, `bucket meta, key ${key}`);
+          assert.equal(labelWhere(error.where ?? {}).field, `bucket meta, key ${key}`);
           return true;
         },
       );

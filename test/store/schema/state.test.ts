@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { CorruptError, type Finding } from '../../../src/errors.ts';
+import { CorruptError, type Finding, labelWhere } from '../../../src/errors.ts';
 import { role, user } from '../../../src/format/proto/authpb.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { alarmMember } from '../../../src/format/proto/rpcpb.ts';
@@ -202,8 +202,8 @@ describe('reports malformed rows', () => {
       assert.equal(finding.code, code);
       assert.equal(finding.severity, 'lossy');
       assert.match(finding.message, message);
-      assert.deepEqual([where.file, where.unit, where.offset], ['test.db', 'page 7', 1000]);
-      assert.ok(where.field?.startsWith(`bucket ${bucket}, key "`));
+      assert.deepEqual([where.file, labelWhere(where).unit, where.offset], ['test.db', 'page 7', 1000]);
+      assert.ok(labelWhere(where).field?.startsWith(`bucket ${bucket}, key "`));
       assert.throws(
         () => decode(cells),
         (error: unknown) => error instanceof CorruptError && error.code === code && error.cause !== undefined,

@@ -1,5 +1,5 @@
 /** The `db check` command; the output matches `bbolt check`. */
-import type { Finding } from '../../../errors.ts';
+import { type Finding, labelWhere } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
@@ -36,8 +36,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
     entry: ({ code, message, where }) => [
       { json: 'code', field: 'Code', column: 'code', value: code },
       { json: 'message', field: 'Message', column: 'message', value: message },
-      { json: 'place', field: 'Place', column: 'place', value: where.unit ?? '' },
-      { json: 'bucket', field: 'Bucket', value: where.field ?? '' },
+      { json: 'place', field: 'Place', column: 'place', value: labelWhere(where).unit ?? '' },
+      { json: 'bucket', field: 'Bucket', value: labelWhere(where).field ?? '' },
       {
         json: 'offset',
         field: 'Offset',

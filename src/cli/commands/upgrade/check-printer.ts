@@ -2,8 +2,8 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
-import type { ReportEntry, ReportValue } from '../../print/report.ts';
-import { findingLines, reportLine } from '../../print/verify.ts';
+import type { ReportEntry } from '../../print/report.ts';
+import { findingJson, findingLines, reportLine } from '../../print/verify.ts';
 
 function isReady({ findings }: UpgradeReport): boolean {
   return !findings.some(countsAsDamage);
@@ -50,7 +50,7 @@ export function upgradeEntry(report: UpgradeReport): ReportEntry {
   const { path, kind, isRunning, from, to, findings, checked, unseen, facts } = report;
   const messages = findings.map(({ severity, message }) => `${severity}: ${message}`).join('; ');
   const verdict = isReady(report) ? 'READY' : 'NOT READY';
-  const list = findings.map((finding) => ({ ...finding, where: { ...finding.where } }) satisfies ReportValue);
+  const list = findings.map(findingJson);
   return [
     { json: 'path', field: 'Path', column: 'path', value: path },
     { json: 'kind', field: 'Kind', value: kind },

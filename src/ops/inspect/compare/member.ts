@@ -1,7 +1,7 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { VerifyReport } from '../../../check/report.ts';
-import { CorruptError, type Finding, ToolError } from '../../../errors.ts';
+import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../errors.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
@@ -59,15 +59,13 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });
   const isPartMissing = damage?.code === 'io.not-found' && files.memberDir !== undefined;
-  if (damage?.code.startsWith('io.') && !isPartMissing) throw errorOf(damage);
+  if (damage && isInaccessible(damage) && !isPartMissing) throw errorOf(damage);
 
   const stored = verdict === 'UNREADABLE' ? undefined : readStored(files.database);
   const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
-  const [memberId, clusterId] = [parseId(String(facts['memberId'])), parseId(String(facts['clusterId']))];
-  const numberOf = (name: string): number | undefined => facts[name] as number | undefined;
-  const lastIndex = numberOf('logLastIndex');
-  const lastRevision = numberOf('revision');
+  const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];
+  const { logLastIndex: lastIndex, revision: lastRevision } = facts;
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
   const raftMembers = stored && (await readFinalMembers(stored.schema, files, pacer));
@@ -86,8 +84,8 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
     applied: consistentIndex === undefined ? undefined : { term, index: consistentIndex },
-    last: lastIndex === undefined ? undefined : { term: numberOf('logLastTerm')!, index: lastIndex },
-    commit: numberOf('logCommit'),
+    last: lastIndex === undefined ? undefined : { term: facts.logLastTerm!, index: lastIndex },
+    commit: facts.logCommit,
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,
   };

@@ -30,7 +30,7 @@ export async function dumpPages(
     for (const id of pageIds) {
       const offset = id * bolt.live.pageSize;
       if (id >= pages.pagesInFile) {
-        const where = { file: source.name, offset, unit: `page ${id}` };
+        const where = { file: source.name, offset, page: id };
         reading.report({
           code: 'bolt.page.bounds',
           severity: 'lossy',

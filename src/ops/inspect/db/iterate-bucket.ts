@@ -41,7 +41,7 @@ export async function iterateBucket(
         } catch (error) {
           if (!(error instanceof CorruptError)) throw error;
           const offset = leaf.fileOffset(leaf.keyStart(i));
-          const where = { file: bolt.source.name, offset, unit: `page ${leaf.id}` };
+          const where = { file: bolt.source.name, offset, page: leaf.id };
           reading.report({ ...findingOf(error), where });
           row = rawRow(leaf.key(i), value);
         }

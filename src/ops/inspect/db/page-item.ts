@@ -20,7 +20,7 @@ export async function pageItem(
   return readDatabase(path, { report }, context, (reading) => {
     assertPages(reading, [pageId]);
     const page = new RawPages(reading.database.source, reading.bolt.live).read(pageId);
-    const where = { file: reading.bolt.source.name, unit: `page ${pageId}` };
+    const where = { file: reading.bolt.source.name, page: pageId };
     if (!page.isLeaf) {
       const message = `page ${pageId} is a ${pageTypeName(page.flags)} page, and only leaf pages have items`;
       throw new ToolError('bolt.not-found', message, { where });

@@ -84,7 +84,7 @@ function* leasesOf(rows: BackendView, report: FindingSink): Generator<Lease, voi
       yield lease;
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
-      const where = { field: 'bucket lease', ...(at < 0 ? {} : { offset: at - key.length }) };
+      const where = { bucket: 'lease', ...(at < 0 ? {} : { offset: at - key.length }) };
       report({ ...findingOf(error), code: 'schema.lease', where });
     }
   }

@@ -4,6 +4,8 @@ import { bytesOf, type SpaceSums } from './rows.ts';
 
 export interface SpacePart {
   what: string;
+  /** Set for bytes that hold no data, or none that is reachable. */
+  use?: 'none' | 'unknown';
   bytes: number;
   /** Broader category that this part belongs to. Undefined for key data, which the report lists in separate rows. */
   kind?: string;
@@ -29,7 +31,10 @@ export function partsOf(bytes: PageBytes, total: SpaceSums, isIncomplete: boolea
     part('other buckets', bytes.otherBuckets),
     part('damaged pages', bytes.damaged),
     // If damage made part of a tree unreachable, the pages in that part cannot be distinguished from free pages.
-    part(isIncomplete ? 'free or lost pages' : 'free pages', bytes.free),
-    part('preallocated', bytes.preallocated),
+    {
+      ...part(isIncomplete ? 'free or lost pages' : 'free pages', bytes.free),
+      use: isIncomplete ? 'unknown' : 'none',
+    } as const,
+    { ...part('preallocated', bytes.preallocated), use: 'none' } as const,
   ].filter((one) => one.bytes !== 0);
 }

@@ -1,10 +1,11 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
 import { verify } from '../../../check/verify.ts';
-import type { Finding } from '../../../errors.ts';
+import { affectedBy, type ErrorCode, type Finding } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
 import type { UpgradeInput } from './input.ts';
 
-const DISAGREEMENT = /^(?:agreement\.|log\.tail|schema\.membership)/;
+/** Codes of the layer `log` that hold for every target version, besides those that affect the base. */
+const DISAGREEMENTS: readonly ErrorCode[] = ['agreement.entry', 'log.tail', 'schema.membership'];
 
 /**
  * Verifies the data and summarizes any damage in a single finding. A running member is not verified, because its files
@@ -22,10 +23,11 @@ export async function judgeData(
     signal,
     progress: progress?.('checking the data'),
   });
-  // Keep a WAL finding only if its code matches `DISAGREEMENT`. The rest depend on the target version, so
-  // the caller reports them.
+  // The other findings about the WAL depend on the target version, so the caller reports them.
   const [first, ...rest] = report.findings.filter(
-    ({ severity, layer, code }) => severity !== 'note' && (layer !== 'log' || DISAGREEMENT.test(code)),
+    ({ severity, layer, code }) =>
+      severity !== 'note' &&
+      (layer !== 'log' || affectedBy({ code }) === 'base' || DISAGREEMENTS.includes(code)),
   );
   if (!first) return { isChecked: report.verdict !== 'CHANGED WHILE READ', findings: [] };
   const { code, severity, where, message } = first;

@@ -5,7 +5,7 @@
 import { statSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { type FindingSink, ToolError } from '../../../errors.ts';
+import { type FindingSink, isInaccessible, ToolError } from '../../../errors.ts';
 import { listSegments, type WalEvent, WalReader, type Segment } from '../../../format/wal/reader.ts';
 import type { Context } from '../../../input/context.ts';
 
@@ -103,7 +103,7 @@ export async function walkWal(
     }
   } catch (error) {
     // An I/O error in a WAL that is changing means that etcd purged or truncated a segment.
-    if (!(error instanceof ToolError) || !error.code.startsWith('io.') || !isMoving()) throw error;
+    if (!(error instanceof ToolError) || !isInaccessible(error) || !isMoving()) throw error;
     hasChanged = true;
   }
   if (hasChanged) throw changing(log.walDir);

@@ -155,12 +155,14 @@ export function initialClusterOf(
 
   const proposed = other?.members ?? members;
   const hasLearner = proposed.some(({ isLearner }) => isLearner);
-  const hint = [
-    `check the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}:`,
-    `  ${commandLine} --initial-cluster ${argument(formatCluster(proposed) || 'NAME=URL')}`,
+  const steps = [
+    {
+      text: `check the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
+      command: `${commandLine} --initial-cluster ${argument(formatCluster(proposed) || 'NAME=URL')}`,
+    },
   ];
   const message = `cannot take the members from the input: ${problems.join('; ')}`;
-  throw new UsageError('restore.membership', message, { hint: hint.join('\n') });
+  throw new UsageError('restore.membership', message, { steps });
 }
 
 function hasUsableName({ name, peerUrls }: Member, members: readonly Member[]): boolean {

@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { listNames, nearestExisting } from '../../../bytes/disk/directory.ts';
 import { temporaryPath } from '../../../bytes/disk/temporary-name.ts';
+import { recoverCommand } from '../../../check/advice.ts';
 import { CorruptError, RefusedError, ToolError, UsageError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import { assertOutside } from '../../output-path.ts';
-import { describeLosses, recoverCommand } from '../../recover-summary.ts';
+import { describeLosses } from '../../recover-summary.ts';
 import type { RecoverReport } from '../../recover.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 

@@ -12,7 +12,7 @@ const UPSTREAM_MAP_SIZE = 10 * 2 ** 30;
 
 /** Logs etcdutl's first or last message, with the same fields. */
 export function logPaths(
-  message: string,
+  stage: 'restoring' | 'restored',
   path: string,
   locals: ReadonlyArray<{ target: MemberTarget }>,
   { initialMemoryMapSizeBytes }: { initialMemoryMapSizeBytes?: number | undefined },
@@ -26,9 +26,9 @@ export function logPaths(
       'snap-dir': snapDirOf(target),
       'initial-memory-map-size': initialMemoryMapSizeBytes ?? UPSTREAM_MAP_SIZE,
     };
-    log.info(fields, message);
+    log.info(fields, `${stage} snapshot`);
   }
-  if (initialMemoryMapSizeBytes !== undefined && message.startsWith('restoring')) {
+  if (initialMemoryMapSizeBytes !== undefined && stage === 'restoring') {
     log.info(
       { 'initial-memory-map-size': initialMemoryMapSizeBytes },
       'this size is ignored because nothing is mapped into memory',

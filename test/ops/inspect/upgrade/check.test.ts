@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { labelWhere } from '../../../../src/errors.ts';
 import { encodeMember } from '../../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import {
@@ -80,7 +81,7 @@ test('reports the location of a malformed row', async (t) => {
   await editRows(dataDir, 'members', { '4d': 'no JSON' });
   const report = await check(dataDir, '3.7');
   assert.equal(report.findings[0]?.code, 'schema.membership');
-  assert.match(report.findings[0].where.field!, /bucket members, key "4d"/);
+  assert.match(labelWhere(report.findings[0].where).field!, /bucket members, key "4d"/);
   assert.equal(report.findings[0].hint, `etcdkit snapshot verify ${dataDir}`);
 });
 
@@ -135,6 +136,6 @@ test('reports damage in the key bucket', async (t) => {
   writeFileSync(path, bytes);
   const [finding] = (await check(path, '3.7')).findings;
   assert.equal(finding?.severity, 'lossy');
-  assert.equal(finding.where.unit, 'page 4');
+  assert.equal(labelWhere(finding.where).unit, 'page 4');
   assert.match(finding.hint!, /^etcdkit snapshot verify /);
 });

@@ -136,7 +136,7 @@ test('v2 requests and unapplied entries block 3.7', async (t) => {
     [state.records.at(-1)?.index, state.lastIndex, wal.reader.metadata!.nodeId],
     [17, 61, state.schema.members[0]!.id],
   );
-  assert.ok(wal.end.offset > before.offset);
+  assert.ok(wal.reader.end!.offset > before.offset);
 });
 
 test('drops v2 data only on request', async (t) => {
