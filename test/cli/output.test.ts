@@ -16,8 +16,8 @@ function written(script: string): { stdout: string; stderr: string } {
 test('writes chunks of any size in order', () => {
   const { stdout } = written(`
     for (let size = 1; size < 2_000_000; size *= 3) {
-      out.writeSoon('€'.repeat(size));
-      out.writeSoon(new Uint8Array(size).fill(0xff));
+      out.writeBuffered('€'.repeat(size));
+      out.writeBuffered(new Uint8Array(size).fill(0xff));
       if (size % 4 === 1) out.writeOut('now');
     }`);
   let expected = '';
@@ -27,11 +27,11 @@ test('writes chunks of any size in order', () => {
 });
 
 test('encodes short text that starts with ASCII as UTF-8', () => {
-  const { stdout } = written(`for (const text of ['ab', 'c€d', '', 'e\\x7f\\x80']) out.writeSoon(text);`);
+  const { stdout } = written(`for (const text of ['ab', 'c€d', '', 'e\\x7f\\x80']) out.writeBuffered(text);`);
   assert.equal(stdout, 'abc\xe2\x82\xacde\x7f\xc2\x80');
 });
 
 test('lets the caller reuse a chunk immediately', () => {
-  const { stdout } = written(`const bytes = Buffer.from('a'); out.writeSoon(bytes); bytes[0] = 0x62;`);
+  const { stdout } = written(`const bytes = Buffer.from('a'); out.writeBuffered(bytes); bytes[0] = 0x62;`);
   assert.equal(stdout, 'a');
 });

@@ -112,7 +112,7 @@ test('rejects a database that does not match the WAL', async (t) => {
   term.writeBigUInt64BE(9n);
   await editRows(dataDir, 'meta', { term });
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), {
-    code: 'wal.tail',
+    code: 'log.tail',
     message: /of term 9, but in the WAL it has term 2/,
   });
   term.writeBigUInt64BE(999n);

@@ -128,7 +128,7 @@ describe('the members of an input', () => {
   ];
   for (const [i, [problem, members, voters, entry]] of cases.entries()) {
     test(`are left to the operator if ${problem} (${i})`, () => {
-      const hint = new RegExp(`\\n  RUN --initial-cluster \\S*${entry}\\S*$`);
+      const hint = new RegExp(`: RUN --initial-cluster \\S*${entry}\\S*$`);
       assert.throws(() => listed(members, voters), {
         code: 'restore.membership',
         message: new RegExp(problem),
