@@ -207,6 +207,28 @@ test('no code below the CLI throws a bare Error, exits or prints', () => {
   assertNone(problems);
 });
 
+/** Tests of a version number, and lists of versions. A new version would silently take one of their branches. */
+const VERSION_TESTS = [
+  /(?:[=!]==?|[<>]=?|\bcase) ['"`]3\.\d/,
+  /['"`]3\.[\d.]+['"`] (?:[=!]==?|[<>])/,
+  /\b(?:compareVersions|compareMinor|isNewer|isOlder)\([^;]*['"`]3\.\d/,
+  /\.(?:startsWith|includes|indexOf)\(['"`]3\.\d/,
+  /\bminor(?::| [=!]==| [<>]=?) \d/,
+  /'3\.\d+'(?:,| \|) '3\.\d+'/,
+];
+
+test('only store/versions.ts lists etcd versions or compares with a version literal', () => {
+  const problems = SOURCES.filter(({ path }) => path !== 'store/versions.ts').flatMap(({ path, text }) =>
+    text
+      .split('\n')
+      .filter(
+        (line) => !/^\s*(?:\/\/|\/?\*)/.test(line) && VERSION_TESTS.some((pattern) => pattern.test(line)),
+      )
+      .map((line) => `${path}: ${line.trim()}`),
+  );
+  assertNone(problems);
+});
+
 test('every source file has a header comment', () => {
   const silent = SOURCES.filter(({ path, text }) => !path.endsWith('.d.ts') && !text.startsWith('/**'));
   assertNone(silent.map(({ path }) => path));

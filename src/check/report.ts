@@ -4,8 +4,8 @@ import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { InputKind } from '../member/paths.ts';
-import type { Version } from '../store/schema/buckets.ts';
 import type { Origin } from '../store/schema/origin.ts';
+import type { Version } from '../store/versions.ts';
 import type { Advice } from './advice.ts';
 
 /** Layers in the order in which they are checked. */

@@ -6,18 +6,17 @@ import { role, user, type User } from '../format/proto/authpb.ts';
 import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
-import {
-  type BucketName,
-  BUCKETS,
-  CLUSTER_VERSION,
-  DOWNGRADE,
-  META_FIELDS,
-  VERSIONS,
-} from '../store/schema/buckets.ts';
-import { isBeforeStorageVersion, parseVersion } from '../store/schema/migrate.ts';
+import { type BucketName, BUCKETS, CLUSTER_VERSION, DOWNGRADE, META_FIELDS } from '../store/schema/buckets.ts';
 import { ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
-import { decodeSchema, type SchemaState, schemaVersionOf, isSemanticVersion } from '../store/schema/state.ts';
+import {
+  decodeSchema,
+  isSemanticVersion,
+  type SchemaState,
+  schemaTraitsOf,
+  schemaVersionOf,
+} from '../store/schema/state.ts';
+import { NEWEST_VERSION, parseVersion, traitsOf } from '../store/versions.ts';
 import { isCanonical } from './canonical.ts';
 import type { DatabaseWalk } from './database.ts';
 
@@ -78,7 +77,7 @@ function checkBuckets(walk: DatabaseWalk, report: Report): void {
     report('schema.bucket', 'lossy', `bucket ${JSON.stringify(label)} is not an etcd bucket`, where);
   }
   const known: Array<[string, readonly string[]]> = [
-    ['meta', [...Object.keys(META_FIELDS), ORIGIN_KEY]],
+    ['meta', [...META_FIELDS, ORIGIN_KEY]],
     ['auth', AUTH_FIELDS],
     ['cluster', CLUSTER_FIELDS],
   ];
@@ -114,7 +113,7 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
     // A server that is killed before it applies its first entry has written the version, but no term.
     if (!has('term') && has('consistent_index'))
       report('schema.meta', 'lossy', 'term is missing although the storage version is written', 'meta');
-  } else if (version === '3.4') {
+  } else if (!schemaTraitsOf(state).storesTerm) {
     report(
       'schema.version',
       'note',
@@ -182,13 +181,13 @@ function checkVoters({ members, storageVersion }: SchemaState, report: Report): 
 /** Reports storage and cluster versions that are well-formed, but that etcd would never store. */
 function checkVersions({ storageVersion, clusterVersion }: SchemaState, report: Report): void {
   const storage = parseVersion(storageVersion ?? '');
-  if (storage && isBeforeStorageVersion(storage)) {
+  if (storage && !traitsOf(storage).hasStorageVersion) {
     const message = `storage version ${storageVersion} is impossible: the field exists only since 3.6`;
     report('schema.version', 'lossy', message, 'meta');
   }
   if (clusterVersion === undefined) return;
   // During an upgrade the cluster version rises before the storage version.
-  const minorMax = Math.max(parseVersion(VERSIONS.at(-1)!)!.minor, (storage?.minor ?? 0) + 1);
+  const minorMax = Math.max(parseVersion(NEWEST_VERSION)!.minor, (storage?.minor ?? 0) + 1);
   const minor = /^3\.(\d+)\.0$/.exec(clusterVersion)?.[1];
   if (minor !== undefined && Number(minor) <= minorMax) return;
   const message = `cluster version ${clusterVersion} is impossible: expected 3.N.0, at most 3.${minorMax}.0`;
@@ -196,8 +195,7 @@ function checkVersions({ storageVersion, clusterVersion }: SchemaState, report: 
 }
 
 function checkCluster(state: SchemaState, report: Report): void {
-  const version = schemaVersionOf(state);
-  if (state.clusterVersion === undefined && version !== '3.4') {
+  if (state.clusterVersion === undefined && schemaTraitsOf(state).keepsBucketsCurrent) {
     report('schema.cluster-version', 'note', 'no cluster version is stored yet', 'cluster');
   }
   if (state.downgrade?.isEnabled && !isSemanticVersion(state.downgrade.targetVersion)) {

@@ -3,9 +3,15 @@ import type { ErrorCode, Severity } from '../errors.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
-import { compareVersions, knownVersion, type Version, VERSIONS } from '../store/schema/buckets.ts';
-import { parseVersion } from '../store/schema/migrate.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
+import {
+  compareVersions,
+  isSupportedVersion,
+  knownVersion,
+  parseVersion,
+  type Version,
+  VERSIONS,
+} from '../store/versions.ts';
 import type { StartReport } from './report.ts';
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
@@ -55,7 +61,7 @@ export function writerOf({ schema, log }: Pick<MemberState, 'schema' | 'log'>): 
 
 /** Returns the reason why a server cannot start from the snapshot at index `start`, if there is one. */
 function obstacleTo(version: Version, start: number, member: MemberState): string | undefined {
-  if (version === '3.4') return obstacleTo34(start, member);
+  if (!isSupportedVersion(version)) return obstacleTo34(start, member);
   return obstaclesAsIs(parseVersion(version)!, member).find(({ severity }) => severity === 'fatal')?.message;
 }
 

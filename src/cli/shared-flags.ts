@@ -1,4 +1,5 @@
 /** Flags that several commands accept. A flag of a single command is defined in that command's file. */
+import { SUPPORTED_VERSIONS, VERSIONS } from '../store/versions.ts';
 import type { Flags } from './flags.ts';
 
 /** Flags that every command accepts. */
@@ -28,7 +29,7 @@ export const GLOBAL_FLAGS = {
   },
   compat: {
     kind: 'text',
-    words: ['3.5', '3.6', '3.7'],
+    words: SUPPORTED_VERSIONS,
     text: 'Match the output and exit codes of this etcdutl version (env ETCDKIT_COMPAT)',
   },
   help: { kind: 'boolean', short: 'h', text: 'Show help' },
@@ -87,7 +88,7 @@ export const SHARED_FLAGS = {
   'ignore-cluster-id': { kind: 'boolean', text: 'Apply the WAL even if it belongs to another cluster' },
   'target-version': {
     kind: 'text',
-    words: ['3.4', '3.5', '3.6', '3.7'],
+    words: VERSIONS,
     text: 'Write the result for this etcd version',
   },
   namespace: { kind: 'text', short: 'n', text: 'Select only objects in this namespace' },

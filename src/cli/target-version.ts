@@ -1,6 +1,6 @@
 /** Parses the flag `--target-version`. */
 import { UsageError } from '../errors.ts';
-import { type Version, VERSIONS } from '../store/schema/buckets.ts';
+import { type Version, VERSIONS } from '../store/versions.ts';
 import { flagText } from './flags.ts';
 
 /** Throws `UsageError` for a version that this build does not know. */

@@ -1,6 +1,6 @@
 /** Determines the etcd version of a member's data. */
-import { compareVersions, knownVersion, type Version } from '../store/schema/buckets.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+import { compareVersions, DEFAULT_VERSION, knownVersion, type Version } from '../store/versions.ts';
 import type { EffectiveWal } from './effective-wal.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { EffectiveWal } from './effective-wal.ts';
 export function dataVersionOf(
   schema: SchemaState | undefined,
   wal: EffectiveWal | undefined,
-  fallback: Version = '3.6',
+  fallback: Version = DEFAULT_VERSION,
 ): Version {
   const isUsed = schema?.consistentIndex !== undefined || schema?.storageVersion !== undefined;
   const marks = isUsed

@@ -5,14 +5,11 @@
  * offline change, so no peer repeats it, and a raft snapshot later spreads or reverts it. The other changes of a fix
  * keep the invariant: an applied entry is committed, and the corrected member rows are raft's own membership.
  */
-import { compareMinor, type MinorVersion, parseVersion } from '../store/schema/migrate.ts';
+import { compareMinor, type MinorVersion, parseVersion, traitsOf } from '../store/versions.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import { clusterOf } from './membership.ts';
 import { isNewer } from './upgrade.ts';
 import { replayMembership } from './v2-membership.ts';
-
-/** The first version that has a storage version. Older servers ignore it, and all others accept this value. */
-const FIRST_STORAGE_VERSION: MinorVersion = { major: 3, minor: 6 };
 
 /** Returns the diverging changes of a migration to `target`. The list is empty for a cluster of one member. */
 export function divergenceOf(
@@ -24,7 +21,9 @@ export function divergenceOf(
   const { clusterVersion } = clusterOf(member);
   const changes: string[] = [];
   // A raft snapshot carries the storage version to the peers, which may run a server as old as the cluster version.
-  if (compareMinor(target, FIRST_STORAGE_VERSION) > 0 && isOlder(clusterVersion, target))
+  // A server without a storage version ignores the field.
+  const previous = { ...target, minor: target.minor - 1 };
+  if (traitsOf(previous).hasStorageVersion && isOlder(clusterVersion, target))
     changes.push(`raise the storage version above the cluster version ${clusterVersion}`);
   const { schema } = member;
   const lowered = [clusterVersion, schema.clusterVersion].find((one) => one && isNewer(one, target));

@@ -1,7 +1,7 @@
 /** The data from a member's files that determines how a server starts from them. */
 import type { SegmentName } from '../format/wal/name.ts';
-import type { Version } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import type { Version } from '../store/versions.ts';
 import type { ClusterLog } from './cluster-log.ts';
 import { EffectiveWal } from './effective-wal.ts';
 import type { Snap } from './snap-reader.ts';

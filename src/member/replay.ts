@@ -11,7 +11,7 @@ import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
-import type { Version } from '../store/schema/buckets.ts';
+import type { Version } from '../store/versions.ts';
 import type { EffectiveWal, WalEntry } from './effective-wal.ts';
 
 /** Requests that never change the state. */

@@ -7,18 +7,13 @@ import type { Zeros } from '../format/proto/field.ts';
 import type { ConfState } from '../format/proto/raftpb.ts';
 import { encodeSnapFile, formatSnapName } from '../format/snap/file.ts';
 import { encodeV2Store, type V2Store } from '../format/snap/v2store.ts';
-import { compareVersions, type Version } from '../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../store/versions.ts';
 
 const SNAP_MODE = 0o644;
 
-/** Returns whether an etcd version encodes fields whose value is zero. proto2 allows such fields to be omitted. */
-export function zerosOf(version: Version): Zeros {
-  return compareVersions(version, '3.7') < 0 ? 'write' : 'omit';
-}
-
 /** Encodes the v2 store as the given version does. */
 export function v2StoreBytes(store: V2Store, version: Version): Uint8Array {
-  return encodeV2Store(store, { style: compareVersions(version, '3.6') < 0 ? 'live' : 'rebuilt' });
+  return encodeV2Store(store, { style: TRAITS[version].usesV2Store ? 'live' : 'rebuilt' });
 }
 
 export interface RaftSnapshot {

@@ -6,7 +6,7 @@
  * server/etcdserver/bootstrap.go; confirmed with real servers.
  */
 import type { SegmentName } from '../format/wal/name.ts';
-import { compareVersions, type Version } from '../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../store/versions.ts';
 
 /** Position of a raft snapshot in the WAL. */
 export interface SnapPoint {
@@ -42,7 +42,7 @@ export function startOf(version: Version, directory: Directory): Start {
 const BEGINNING: SnapPoint = { term: 0, index: 0 };
 
 function chooseSnap(version: Version, directory: Directory): SnapPoint {
-  if (compareVersions(version, '3.7') >= 0) return committedRecords(directory).at(-1) ?? BEGINNING;
+  if (!TRAITS[version].readsSnapFile) return committedRecords(directory).at(-1) ?? BEGINNING;
   return findStartSnap(directory.snaps, directory) ?? BEGINNING;
 }
 

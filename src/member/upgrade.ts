@@ -14,16 +14,17 @@ import { isUtf8 } from 'node:buffer';
 import { encodeString, hasRawBytes, quote } from '../bytes/text/go-text.ts';
 import type { Severity } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
-import type { Version } from '../store/schema/buckets.ts';
+import type { SchemaState } from '../store/schema/state.ts';
 import {
   compareMinor,
   formatFull,
   formatMinor,
-  isBeforeStorageVersion,
   type MinorVersion,
   parseVersion,
-} from '../store/schema/migrate.ts';
-import type { SchemaState } from '../store/schema/state.ts';
+  TRAITS,
+  traitsOf,
+  VERSIONS,
+} from '../store/versions.ts';
 import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import { clusterOf, describeDifferences, learnersOf, membershipDifferences } from './membership.ts';
@@ -55,9 +56,9 @@ export interface Obstacle {
   index?: number;
 }
 
-const V3_7: MinorVersion = { major: 3, minor: 7 };
+const UTF8_SINCE = parseVersion(VERSIONS.find((version) => TRAITS[version].requiresUtf8)!)!;
 /** The first etcd version that supports the version test request, which only etcd's own tests write. */
-const VERSION_TEST_SINCE: MinorVersion = { major: 3, minor: 6 };
+const VERSION_TEST_SINCE = parseVersion('3.6')!;
 
 export interface UpgradeLimits {
   /** Value of `--max-learners`. Defaults to the cluster's number of learners, and at least 1. */
@@ -73,9 +74,9 @@ export function obstaclesTo(
   member: MemberState,
   limits: UpgradeLimits = {},
 ): Obstacle[] {
-  const start = startIndex(ruleOf(target), member);
+  const start = startIndex(traitsOf(target).supportedAs, member);
   if (typeof start === 'string') return [{ kind: 'start', severity: 'fatal', message: start }];
-  const obstacles = isBeforeStorageVersion(target)
+  const obstacles = traitsOf(target).usesV2Store
     ? obstaclesToV2Store(target, start, member)
     : obstaclesToBuckets(target, start, member, limits);
   return [...obstacles, newerEntry(target, start, member)].filter((obstacle) => obstacle !== undefined);
@@ -85,7 +86,7 @@ export function obstaclesTo(
 export function obstaclesAsIs(target: MinorVersion, member: MemberState, limits?: UpgradeLimits): Obstacle[] {
   const { schema } = member;
   const obstacles = obstaclesTo(target, member, limits);
-  if (isBeforeStorageVersion(target) || obstacles.some(({ kind }) => kind === 'start')) return obstacles;
+  if (!traitsOf(target).hasStorageVersion || obstacles.some(({ kind }) => kind === 'start')) return obstacles;
   if (schema.consistentIndex === undefined && schema.members.length > 0) {
     const message = 'the database lists members but has no consistent index, so they would be added twice';
     obstacles.unshift({ kind: 'start', severity: 'fatal', message });
@@ -99,7 +100,7 @@ export function obstaclesAsIs(target: MinorVersion, member: MemberState, limits?
  * and a new .snap file.
  */
 export function obstaclesInDatabase(target: MinorVersion, schema: SchemaState): Obstacle[] {
-  const obstacles = isBeforeStorageVersion(target)
+  const obstacles = traitsOf(target).usesV2Store
     ? [refusalOf(target, schema, undefined)]
     : [newerStorage(target, schema), newerInBucket(target, schema), nonUtf8Name(schema, target)];
   return obstacles.filter((obstacle) => obstacle !== undefined);
@@ -121,12 +122,6 @@ function newerInBucket(target: MinorVersion, { clusterVersion }: SchemaState): O
     severity: 'fatal',
     message: `the cluster version is ${clusterVersion} in bucket cluster`,
   };
-}
-
-/** Returns the known version whose rules for choosing a snapshot apply to `target`. */
-function ruleOf(target: MinorVersion): Version {
-  if (isBeforeStorageVersion(target)) return '3.5';
-  return compareMinor(target, V3_7) < 0 ? '3.6' : '3.7';
 }
 
 /**
@@ -191,7 +186,7 @@ function unreadable(snap: Snap): Obstacle {
 function newerEntry(target: MinorVersion, start: number, { schema, log }: MemberState): Obstacle | undefined {
   const current =
     (schema.storageVersion === undefined ? undefined : parseVersion(schema.storageVersion)) ?? target;
-  if (compareMinor(target, current) >= 0 && !isBeforeStorageVersion(target)) return undefined;
+  if (compareMinor(target, current) >= 0 && traitsOf(target).hasStorageVersion) return undefined;
   let newest = target;
   let index = 0;
   for (const event of log.events) {
@@ -206,7 +201,7 @@ function newerEntry(target: MinorVersion, start: number, { schema, log }: Member
   const versions = `the target version (${formatFull(target)}) is lower than the version (${formatFull(newest)}) detected from WAL logs`;
   return {
     kind: 'newer-entry',
-    severity: isBeforeStorageVersion(target) ? 'fatal' : 'lossy',
+    severity: traitsOf(target).hasStorageVersion ? 'lossy' : 'fatal',
     index,
     message: `cannot downgrade storage, WAL contains newer entries, as ${versions}`,
   };
@@ -223,7 +218,7 @@ function obstaclesToBuckets(
   limits: UpgradeLimits,
 ): (Obstacle | undefined)[] {
   const { schema, log } = member;
-  const readsSnap = compareMinor(target, V3_7) < 0;
+  const readsSnap = traitsOf(target).readsSnapFile;
   const snap = snapAt(start, member);
   if (readsSnap && snap && !snap.store) return [unreadable(snap)];
   return [
@@ -283,8 +278,8 @@ function v2Requests(target: MinorVersion, start: number, { v2Indexes }: ClusterL
  * Returns an obstacle for etcd 3.7 and later if a user or role name is not valid UTF-8. The server decodes the role
  * names of every user at startup. Other names are stored as bytes, and cause errors only in requests and responses.
  */
-export function nonUtf8Name({ users, roles }: SchemaState, target = V3_7): Obstacle | undefined {
-  if (compareMinor(target, V3_7) < 0) return undefined;
+export function nonUtf8Name({ users, roles }: SchemaState, target = UTF8_SINCE): Obstacle | undefined {
+  if (!traitsOf(target).requiresUtf8) return undefined;
   const kind = 'non-utf8-name';
   const etcd = `etcd ${formatMinor(target)}`;
   for (const user of users) {
@@ -321,7 +316,7 @@ function membershipObstacles(
 ): Obstacle[] {
   const obstacles: Obstacle[] = [];
   const etcd = `etcd ${formatMinor(target)}`;
-  const isVoting = compareMinor(target, V3_7) >= 0;
+  const isVoting = !traitsOf(target).readsSnapFile;
   // etcd 3.6 first promotes the learners that its .snap file lists as voters, and then counts the remaining learners.
   // It applies promotions from the WAL only after that count.
   const isKnownVoter = (id: bigint): boolean =>

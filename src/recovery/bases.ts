@@ -9,9 +9,9 @@ import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
-import type { Version } from '../store/schema/buckets.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
-import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
+import type { Version } from '../store/versions.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
 import { lastWritesOf, leadsTo } from './inputs/shared-history.ts';
@@ -232,7 +232,7 @@ export function findForeignWal({
 }: Pick<ReadableInputs, 'databases' | 'wals'>): ToolError | undefined {
   for (const { live, member, name } of databases) {
     const { wal } = member?.wal ?? wals[0] ?? {};
-    if (!wal || !live || live.damaged.size > 0 || schemaVersionOf(live.schema) === '3.4') continue;
+    if (!wal || !live || live.damaged.size > 0 || !schemaTraitsOf(live.schema).keepsBucketsCurrent) continue;
     const { schema } = live;
     const isNewcomer = wal.cluster.events.some(
       (event) =>

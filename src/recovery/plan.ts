@@ -9,9 +9,9 @@ import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { type Version } from '../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
+import type { Version } from '../store/versions.ts';
 import {
   findForeignWal,
   type BaseCandidate,

@@ -11,7 +11,7 @@ import { Overlay } from '../store/backend/overlay.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { type IndexedRecords, indexRecords } from '../store/mvcc/index-records.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
-import type { Version } from '../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../store/versions.ts';
 import type { RecoveryBase } from './bases.ts';
 import type { AppliedPoint, MergedWal } from './inputs/merged-wal.ts';
 import type { Loss } from './losses.ts';
@@ -84,7 +84,7 @@ export async function replayTo(
     void losses.push({ kind: 'later-writes', message: `entry ${index} cannot be applied: ${message}` });
   const options = {
     version: targetVersion,
-    hasTerm: version !== '3.4',
+    hasTerm: TRAITS[version].storesTerm,
     indexed,
     keepsHistory,
     keepsTxnReads: job.keepsTxnReads,

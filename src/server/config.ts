@@ -8,13 +8,10 @@ import { addressOf } from '../format/urls.ts';
 import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../member/cluster-plan.ts';
 import type { Until } from '../state/until.ts';
 import type { EngineName } from '../store/backend/engine-name.ts';
+import type { SupportedVersion } from '../store/versions.ts';
 import type { ServerLog } from './log.ts';
 import { checkTlsInfo, NO_TLS, type TlsInfo } from './tls/tls-info.ts';
 import { DEFAULT_LIMITS } from './transport/limits.ts';
-
-/** etcd versions whose encodings and responses the server can emulate. */
-export const EMULATED_VERSIONS = ['3.5', '3.6', '3.7'] as const;
-export type EmulatedVersion = (typeof EMULATED_VERSIONS)[number];
 
 /** The data to serve. */
 export type Target =
@@ -87,7 +84,7 @@ export interface ServerConfig {
   /** Whether to accept a WAL whose cluster id differs from that of the database. */
   isClusterIdIgnored: boolean;
   target: Target;
-  emulate: EmulatedVersion | undefined;
+  emulate: SupportedVersion | undefined;
   name: string;
   firstStart: FirstStart;
   listenClientUrls: readonly string[];

@@ -7,10 +7,10 @@ import type { ResponseHeader } from '../format/proto/kvpb.ts';
 import type { ConfChange } from '../format/proto/raftpb.ts';
 import { requestName } from '../format/proto/request.ts';
 import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
-import { zerosOf } from '../member/snap-file.ts';
 import type { Applier, CommittedEntry } from '../store/apply/applier.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
 import type { MvccStore } from '../store/mvcc/store.ts';
+import { TRAITS } from '../store/versions.ts';
 import { BatchCommitter } from './commits.ts';
 import { Compactions } from './compactions.ts';
 import { accepted, type Applied, type Core, type Identity } from './core.ts';
@@ -109,7 +109,7 @@ export class MemberCore implements Core {
       requestSizeMax: options.requestSizeMax,
       waitingBytesMax: options.waitingBytesMax,
       timeoutMs: options.requestTimeoutMs,
-      zeros: zerosOf(version),
+      zeros: TRAITS[version].zeros,
       onFailure,
       stats: stats.writes,
       onSync: (tookMs) => stats.disk.walFsync.observe(tookMs / 1000),

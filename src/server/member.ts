@@ -1,6 +1,6 @@
 /** Starts a member: opens its directory, creates the core and starts background tasks. */
 import { Pacer } from '../bytes/work/pacer.ts';
-import type { Version } from '../store/schema/buckets.ts';
+import { TRAITS } from '../store/versions.ts';
 import { AutoCompactor } from './auto-compactor.ts';
 import { requestTimeoutMs, type ServerConfig, type ServerContext, type Target } from './config.ts';
 import { shortestTtl } from './lessor.ts';
@@ -62,18 +62,13 @@ export async function startMember(options: MemberOptions, context: ServerContext
   compactor?.start();
   return {
     core,
-    emulated: emulatedBy(opened.version),
+    emulated: TRAITS[opened.version].supportedAs,
     isTimed: true,
     async stop() {
       compactor?.stop();
       await core.stop();
     },
   };
-}
-
-/** Returns the version to emulate. 3.4 is not emulated; its data is served as 3.5 would serve it. */
-function emulatedBy(version: Version): Version {
-  return version === '3.4' ? '3.5' : version;
 }
 
 function autoCompactor(core: MemberCore, { autoCompaction }: ServerConfig): AutoCompactor | undefined {

@@ -3,6 +3,7 @@
  * after a failure that makes it unsafe to continue.
  */
 import { addressOf } from '../format/urls.ts';
+import { DEFAULT_VERSION, TRAITS } from '../store/versions.ts';
 import { STREAM_PATHS, UNARY_PATHS, WAITING_PATHS } from './api-paths.ts';
 import { bcryptCostOf } from './auth/bcrypt.ts';
 import { Passwords } from './auth/passwords.ts';
@@ -10,7 +11,6 @@ import { tokenProviderOf } from './auth/token-provider.ts';
 import type { TokenProvider } from './auth/tokens.ts';
 import { MONOTONIC_CLOCK } from './clock.ts';
 import type { RunningServer, ServerConfig, ServerContext, StartServer } from './config.ts';
-import { releaseOf } from './emulation.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { limitsOf, METRICS_CONNECTIONS_MAX } from './limits.ts';
 import { listenPlaces, removeStaleSocket } from './listen-target.ts';
@@ -42,9 +42,6 @@ import type { Limits } from './transport/limits.ts';
 import { MethodTable } from './transport/methods.ts';
 import type { SecureLayer } from './transport/secure.ts';
 import type { ServerStats } from './transport/stats.ts';
-
-/** Version whose error format is used until the emulated version is known. */
-const UNKNOWN_VERSION = '3.6';
 
 /** See {@link StartServer}. */
 export const startServer: StartServer = async (config, context) => {
@@ -111,7 +108,8 @@ class Server implements RunningServer {
 
   /** Creates the JSON gateway before the data is loaded. Like gRPC calls, gateway calls wait for the data. */
   #makeGateway(): Gateway {
-    const { clientTls, emulate = UNKNOWN_VERSION } = this.#config;
+    // Errors have the format of the default version until the emulated version is known.
+    const { clientTls, emulate = DEFAULT_VERSION } = this.#config;
     return new Gateway({
       methods: () => this.#methods,
       emulated: () => this.#served?.emulated ?? emulate,
@@ -192,7 +190,7 @@ class Server implements RunningServer {
     this.#served = served;
     this.#services = makeServices(core, {
       emulated,
-      version: releaseOf(emulated),
+      version: TRAITS[emulated].release,
       quotaBytes: config.quotaBytes,
       txnOperationsMax: config.txnOpsMax,
       requestSizeMax: config.requestBytesMax,

@@ -1,6 +1,6 @@
 /** Creates all services on top of one core, together with their shared state. */
 import { randomBytes } from 'node:crypto';
-import type { Version } from '../store/schema/buckets.ts';
+import type { Version } from '../store/versions.ts';
 import { Access } from './auth/access.ts';
 import { guarded } from './auth/guards.ts';
 import type { Passwords } from './auth/passwords.ts';

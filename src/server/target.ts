@@ -1,5 +1,5 @@
 /** The data that a server serves: a member or a mount. */
-import type { Version } from '../store/schema/buckets.ts';
+import type { Version } from '../store/versions.ts';
 import type { Core } from './core.ts';
 
 export interface ServerTarget {

@@ -2,13 +2,11 @@
 import { latin1 } from '../bytes/memory/order.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../store/schema/buckets.ts';
-import { formatFull, type MinorVersion, parseVersion } from '../store/schema/migrate.ts';
 import { decodeDowngrade, type Downgrade } from '../store/schema/state.ts';
+import { formatFull, type MinorVersion, parseVersion, traitsOf } from '../store/versions.ts';
 
 const STORAGE_VERSION = Buffer.from('storageVersion');
 const TERM = Buffer.from('term');
-/** The newest etcd version that does not write a storage version to the database. */
-const UNWRITTEN: MinorVersion = { major: 3, minor: 5 };
 
 /** Returns the cluster version, or undefined if it is not set. */
 export function clusterVersionOf(backend: Backend): MinorVersion | undefined {
@@ -26,13 +24,14 @@ export function storedVersionOf(backend: Backend): string {
 export function storageVersionOf(backend: Backend): string {
   const stored = storedVersionOf(backend);
   if (stored !== '') return stored;
-  return backend.get('meta', TERM) ? formatFull(UNWRITTEN) : '';
+  return backend.get('meta', TERM) ? '3.5.0' : '';
 }
 
 /** Sets the storage version. The schemas of 3.5 to 3.7 differ only in this row. */
 export function setStorageVersion(backend: Backend, version: MinorVersion): void {
-  if (version.minor <= UNWRITTEN.minor) backend.delete('meta', STORAGE_VERSION);
-  else backend.put('meta', STORAGE_VERSION, Buffer.from(formatFull(version)));
+  if (traitsOf(version).hasStorageVersion)
+    backend.put('meta', STORAGE_VERSION, Buffer.from(formatFull(version)));
+  else backend.delete('meta', STORAGE_VERSION);
 }
 
 /** Returns the current or most recent downgrade. */

@@ -32,7 +32,7 @@ import {
   openDatabase,
 } from '../store/database.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
-import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+import { type SchemaState, schemaTraitsOf, schemaVersionOf } from '../store/schema/state.ts';
 
 /** The candidates, in the order in which they are tried. A received database is a `.snap.db` file from the leader. */
 export type BaseKind = 'database' | 'older meta page' | 'received database' | 'empty database';
@@ -121,7 +121,7 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
 
   if (
     stored &&
-    schemaVersionOf(stored) !== '3.4' &&
+    schemaTraitsOf(stored).keepsBucketsCurrent &&
     !search.isClusterIdIgnored &&
     isForeignWal({ schema: stored, wal })
   )

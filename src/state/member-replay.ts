@@ -7,7 +7,7 @@ import { type Replay, replayWal } from '../member/replay.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
-import type { Version } from '../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../store/versions.ts';
 import type { Base, BaseKind } from './base.ts';
 
 export interface MemberReplay extends Replay {
@@ -51,7 +51,12 @@ export async function replayMember(
   const dataVersion = dataVersionOf(schema, wal);
   const version = targetVersion ?? dataVersion;
   const rows = new Overlay(view);
-  const replay = await replayWal(rows, wal, { version, hasTerm: dataVersion !== '3.4', commit, pacer });
+  const replay = await replayWal(rows, wal, {
+    version,
+    hasTerm: TRAITS[dataVersion].storesTerm,
+    commit,
+    pacer,
+  });
   const warnings = [...base.warnings, ...describeAmbiguous(replay, version)];
   if (kind !== 'database' && replay.from < wal.lastForcedIndex)
     warnings.push(

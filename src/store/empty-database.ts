@@ -3,8 +3,9 @@ import { MemorySource, type Source } from '../bytes/disk/source.ts';
 import { BulkWriter } from '../format/bolt/bulk.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { type Database, databaseIn } from './database.ts';
-import { BUCKETS, compareVersions, META_FIELDS, type Version } from './schema/buckets.ts';
+import { BUCKETS } from './schema/buckets.ts';
 import { encodeIndex } from './schema/rows.ts';
+import { TRAITS, type Version } from './versions.ts';
 
 /** Room for the meta pages, the freelist and a root page that holds all buckets inline. */
 const SIZE_MAX = 64 << 10;
@@ -19,7 +20,7 @@ export function emptyDatabase(name: string, version: Version): Database<Source> 
   for (const bucket of BUCKETS) {
     writer.beginBucket(Buffer.from(bucket));
     if (bucket === 'auth') writer.addPair(Buffer.from('authRevision'), encodeIndex(1));
-    if (bucket === 'meta' && compareVersions(version, META_FIELDS.storageVersion) >= 0)
+    if (bucket === 'meta' && TRAITS[version].hasStorageVersion)
       writer.addPair(Buffer.from('storageVersion'), Buffer.from(`${version}.0`));
     writer.endBucket();
   }

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Context, plainContext } from '../../src/input/context.ts';
-import type { Version } from '../../src/store/schema/buckets.ts';
+import type { Version } from '../../src/store/versions.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
 import { contentOf, type Entry, plantTree, readTree, type Tree } from './tree.ts';
 

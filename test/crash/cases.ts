@@ -14,7 +14,7 @@ import { fetchSnapshot } from '../../src/ops/snapshot/fetch.ts';
 import { writeMetricsFile } from '../../src/ops/snapshot/metrics-file.ts';
 import { restoreSnapshot, type RestoreOptions } from '../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
-import type { Version } from '../../src/store/schema/buckets.ts';
+import type { Version } from '../../src/store/versions.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { NEVER_MS } from '../support/fake-time.ts';
 import { readFixture } from '../support/fixtures.ts';

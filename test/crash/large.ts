@@ -15,7 +15,7 @@ import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { newestRevision } from '../../src/store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
-import type { Version } from '../../src/store/schema/buckets.ts';
+import type { Version } from '../../src/store/versions.ts';
 import { sealed } from '../store/database-builder.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';

@@ -1,7 +1,7 @@
 /** The crash cases of `migrate`. */
 import { join } from 'node:path';
 import { migrate } from '../../src/ops/maintenance/migrate.ts';
-import type { Version } from '../../src/store/schema/buckets.ts';
+import type { Version } from '../../src/store/versions.ts';
 import { after, type Case, DATA_DATABASE, TIMEOUT_MS, written } from './case.ts';
 import type { Tree } from './tree.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Directory, startOf } from '../../src/member/start.ts';
-import { VERSIONS } from '../../src/store/schema/buckets.ts';
+import { VERSIONS } from '../../src/store/versions.ts';
 
 /** A healthy member with a snapshot at 21, in the WAL and in snap/, and all entries applied. */
 const SOUND: Directory = {

@@ -14,7 +14,7 @@ import { leaseService } from '../../src/server/services/lease.ts';
 import { lockService } from '../../src/server/services/lock.ts';
 import { maintenanceService } from '../../src/server/services/maintenance.ts';
 import type { Methods } from '../../src/server/transport/handler-types.ts';
-import type { Version } from '../../src/store/schema/buckets.ts';
+import type { Version } from '../../src/store/versions.ts';
 import { FakeClock } from './fake-clock.ts';
 import { MemoryCore } from './memory-core.ts';
 import { OPEN_ACCESS } from './open-access.ts';

@@ -4,7 +4,7 @@ import { SimpleTokens } from '../../src/server/auth/simple-tokens.ts';
 import { Stats } from '../../src/server/monitor/stats.ts';
 import { makeServices, type Services } from '../../src/server/services.ts';
 import type { Methods } from '../../src/server/transport/handler-types.ts';
-import type { Version } from '../../src/store/schema/buckets.ts';
+import type { Version } from '../../src/store/versions.ts';
 import { addRole, addUser, ENABLE, giveRole, permit } from '../store/apply/accounts.ts';
 import type { Request } from '../store/apply/state-machine.ts';
 import { ask, FakeCall } from './fake-call.ts';

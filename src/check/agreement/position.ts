@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { schemaVersionOf } from '../../store/schema/state.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 
 /** Returns whether the WAL belongs to a different cluster than the database, judging by the member ids in each. */
@@ -44,7 +44,7 @@ export function checkPosition({ schema, wal, sink }: Pick<Subject, 'schema' | 'w
   const nodeId = wal.reader.metadata?.nodeId ?? 0n;
   const owner = `the WAL belongs to member ${formatId(nodeId)}`;
   // etcd 3.4 does not keep bucket `members` up to date.
-  const severity = schemaVersionOf(schema) === '3.4' ? 'note' : 'lossy';
+  const severity = schemaTraitsOf(schema).keepsBucketsCurrent ? 'lossy' : 'note';
   if (isForeignWal({ schema, wal }))
     report('schema.membership', severity, `${owner}, which the database does not list`);
   else if (schema.removedMembers.includes(nodeId) && schema.members.every(({ id }) => id !== nodeId))

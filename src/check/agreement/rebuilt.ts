@@ -13,7 +13,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import type { Stored } from '../../store/mvcc/stored-cache.ts';
-import { schemaVersionOf } from '../../store/schema/state.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 
 /** Size of the largest WAL to rebuild from. A rebuild keeps its state in memory and is slower than other checks. */
@@ -64,7 +64,7 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   for (const surplus of stored.values()) report(surplus, 'should not exist');
 
   // etcd 3.4 can update the remaining buckets without advancing the consistent index, so they are not compared.
-  if (schemaVersionOf(schema) === '3.4') return true;
+  if (!schemaTraitsOf(schema).keepsBucketsCurrent) return true;
   for (const [bucket, nameRow] of Object.entries(ROW_NAMES)) {
     for (const key of keysOnlyIn(bucket, rebuilt, rows)) report(nameRow(key), 'is missing');
     for (const key of keysOnlyIn(bucket, rows, rebuilt)) report(nameRow(key), 'should not exist');

@@ -1,5 +1,6 @@
 /** The `migrate` command. */
 import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
+import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
@@ -11,7 +12,7 @@ import { SHARED_FLAGS } from '../shared-flags.ts';
 const FLAGS = {
   'data-dir': SHARED_FLAGS['data-dir'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
-  'target-version': { ...SHARED_FLAGS['target-version'], words: ['3.5', '3.6', '3.7'] },
+  'target-version': { ...SHARED_FLAGS['target-version'], words: SUPPORTED_VERSIONS },
   force: { kind: 'boolean', text: 'Continue even if the migration or the target etcd would reject the data' },
   'dry-run': SHARED_FLAGS['dry-run'],
   'fix-cluster-version': {

@@ -1,8 +1,8 @@
 /** The `serve` command. */
+import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { writeOut } from '../output.ts';
 import { SERVE_FLAGS } from '../serve/flags.ts';
-import { UPSTREAM_VERSIONS } from '../style.ts';
 import { VERSION } from '../version.ts';
 import { printVersion } from './version.ts';
 
@@ -38,7 +38,7 @@ async function printServerVersion({ given, style }: CommandCall): Promise<void> 
   const shapes = emulatedVersion(collectSettings({ flags, environment: {} }).settings) ?? style.shapes;
   if (!style.isEtcd) return await printVersion({ style: { ...style, shapes } });
   const lines = [
-    `etcd Version: ${UPSTREAM_VERSIONS[shapes]}`,
+    `etcd Version: ${TRAITS[shapes].release}`,
     `Git SHA: Not provided (etcdkit ${VERSION})`,
     `Go Version: none (Node.js ${process.version})`,
     `Go OS/Arch: ${process.platform}/${process.arch === 'x64' ? 'amd64' : process.arch}`,

@@ -1,7 +1,7 @@
 /** The `version` command. */
+import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { writeOut } from '../output.ts';
-import { UPSTREAM_VERSIONS } from '../style.ts';
 import { VERSION } from '../version.ts';
 
 export const version = defineCommand({
@@ -14,6 +14,6 @@ export const version = defineCommand({
 });
 
 export async function printVersion({ style }: Pick<CommandCall, 'style'>): Promise<void> {
-  const own = style.compat ? UPSTREAM_VERSIONS[style.compat] : VERSION;
+  const own = style.compat ? TRAITS[style.compat].release : VERSION;
   writeOut(`${style.program} version: ${own}\nAPI version: ${style.shapes}\n`);
 }

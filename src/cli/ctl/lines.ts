@@ -4,6 +4,7 @@ import { encodeJson } from '../print/json.ts';
 import { plainText, type ReportEntry, type ReportValue } from '../print/report.ts';
 import { printSimple } from '../print/simple.ts';
 import { TextTable } from '../print/table.ts';
+import { TOOLS_VERSION } from '../style.ts';
 import type { Views } from './display.ts';
 
 /** Joins lines. Bytes that `decodeString` preserved are restored. */
@@ -41,7 +42,7 @@ export function listViews<T>(
     simple: () => printSimple({ entries }),
     table() {
       // The blank entry supplies the headings of an empty list.
-      const table = new TextTable([entryOf(undefined), ...entries], '3.6');
+      const table = new TextTable([entryOf(undefined), ...entries], TOOLS_VERSION);
       return table.head() + entries.map((entry) => table.row(entry)).join('') + table.foot();
     },
   };

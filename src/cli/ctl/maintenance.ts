@@ -4,8 +4,9 @@ import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_ACTION, ALARM_NAMES, type AlarmMember } from '../../format/proto/rpcpb.ts';
 import { API, type ResponseOf } from '../../rpc/api.ts';
+import { TRAITS } from '../../store/versions.ts';
 import { writeError, writeOut } from '../output.ts';
-import { UPSTREAM_VERSIONS } from '../style.ts';
+import { TOOLS_VERSION } from '../style.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import { clientOptions } from './connect.ts';
 import type { Display } from './display.ts';
@@ -127,6 +128,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     operands: { usage: '', min: 0, max: 0 },
     flags: {},
     examples: [['version', 'print the versions of etcdctl and of the API']],
-    run: async () => writeOut(`etcdctl version: ${UPSTREAM_VERSIONS['3.6']}\nAPI version: 3.6\n`),
+    run: async () =>
+      writeOut(`etcdctl version: ${TRAITS[TOOLS_VERSION].release}\nAPI version: ${TOOLS_VERSION}\n`),
   }),
 ];

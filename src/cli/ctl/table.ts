@@ -1,4 +1,5 @@
 /** The table of `ctl` commands, in the order of the help text. */
+import { TOOLS_VERSION } from '../style.ts';
 import { AUTH_COMMANDS } from './auth.ts';
 import type { CtlCommand } from './command.ts';
 import { COMPLETION_COMMAND } from './completion.ts';
@@ -28,7 +29,7 @@ export const CTL_COMMANDS: readonly CtlCommand[] = [
 
 /** Help summary of each word that groups commands, such as `lease`. The empty word stands for `ctl` itself. */
 export const CTL_GROUPS: Readonly<Record<string, string>> = {
-  '': 'Use a running cluster, with the commands, flags, output and exit codes of etcdctl 3.6',
+  '': `Use a running cluster, with the commands, flags, output and exit codes of etcdctl ${TOOLS_VERSION}`,
   lease: 'Create, renew and revoke leases',
   member: 'List and change the members of the cluster',
   endpoint: 'Check each endpoint',

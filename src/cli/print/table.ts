@@ -3,7 +3,8 @@
  * (tablewriter v0.0.5) and box-drawing characters from 3.7 (tablewriter v1.1). Cells never wrap; the widest are
  * truncated to fit the terminal.
  */
-import type { Compat } from '../style.ts';
+import type { SupportedVersion } from '../../store/versions.ts';
+import { ETCDUTL_TRAITS } from '../style.ts';
 import { cellText, type ReportEntry, type Report } from './report.ts';
 
 interface Borders {
@@ -52,8 +53,8 @@ export class TextTable implements TableLayout {
    * Computes the column widths from the entries in `first`, which must contain every column. `width` is the terminal
    * width.
    */
-  constructor(first: readonly ReportEntry[], shapes: Compat, width?: number) {
-    this.#borders = shapes === '3.7' ? BOX : ASCII;
+  constructor(first: readonly ReportEntry[], shapes: SupportedVersion, width?: number) {
+    this.#borders = ETCDUTL_TRAITS[shapes].hasBoxBorders ? BOX : ASCII;
     const { headings, widths } = measure(first, width);
     this.#headings = headings;
     this.#widths = widths;
@@ -91,7 +92,7 @@ export class TextTable implements TableLayout {
 }
 
 /** Formats a report as a table. All entries must have the same columns. */
-export function printTable(report: Report, shapes: Compat, width?: number): string {
+export function printTable(report: Report, shapes: SupportedVersion, width?: number): string {
   const table = new TextTable(report.entries, shapes, width);
   return `${table.head()}${report.entries.map((entry) => table.row(entry)).join('')}${table.foot()}`;
 }

@@ -3,10 +3,10 @@
  * with a few values. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
  */
 import type { ErrorCode, Finding, Severity } from '../../errors.ts';
-import { compareVersions, type Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 import { readConfigFile, type Setting } from './config-file.ts';
 import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
-import { gatesOf, isKnownTo, settingIn } from './known-flags.ts';
+import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 
 export interface ConfigVerdict {
   findings: Finding[];
@@ -78,7 +78,7 @@ function refusalsOf(settings: Settings, to: Version): Refusal[] {
     const message = `etcd ${to} does not start with both ${name} and the feature gate ${treatment.of}`;
     refusals.push({ name, message, hint: `take ${name} out` });
   }
-  if (compareVersions(to, '3.6') >= 0 && settings.get('auto-compaction-mode')?.text === '') {
+  if (FLAG_RULES[to].requiresCompactionMode && settings.get('auto-compaction-mode')?.text === '') {
     const message = `etcd ${to} does not start with an empty auto-compaction-mode`;
     refusals.push({ name: 'auto-compaction-mode', message, hint: 'set it to periodic, the former default' });
   }

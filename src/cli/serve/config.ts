@@ -8,12 +8,12 @@ import { assertOutside } from '../../ops/output-path.ts';
 import {
   checkConfig,
   defaultConfig,
-  EMULATED_VERSIONS,
   type LogSettings,
   QUOTA_BYTES_ADVISED,
   type ServerConfig,
   type Target,
 } from '../../server/config.ts';
+import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../flags.ts';
 import { readUntil } from '../until.ts';
 import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
@@ -87,7 +87,7 @@ function authOf(settings: Settings): ServerConfig['auth'] {
 
 /** Returns the value of `--emulate`. Throws `usage` for an unknown version. */
 export function emulatedVersion(settings: Settings): ServerConfig['emulate'] {
-  return choiceOf(settings, 'emulate', EMULATED_VERSIONS);
+  return choiceOf(settings, 'emulate', SUPPORTED_VERSIONS);
 }
 
 function choiceOf<const W extends string>(

@@ -1,8 +1,8 @@
 /**
- * Records which server flags exist in etcd 3.5 to 3.7. etcd exits on an unknown command-line flag, but silently ignores
+ * Records which server flags exist in each etcd version. etcd exits on an unknown command-line flag, but silently ignores
  * an unknown key in a configuration file. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
  */
-import { compareVersions, type Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 import { OWN_FLAGS, SERVE_FLAG_NAMES, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 
 /** Flags of the v2 API and its proxy, which were removed in etcd 3.6. */
@@ -56,29 +56,49 @@ const GATES_SINCE_3_6 = [
   'StopGRPCServiceOnDefrag',
   'TxnModeWriteWithSharedBuffer',
 ];
-const GATES_SINCE_3_7 = ['FastLeaseKeepAlive', 'PriorityRequest'];
+
+interface FlagRules {
+  /** Returns whether the version lacks a flag that other versions have. */
+  lacks(name: ServeFlag): boolean;
+  /** Feature gates. etcd exits on any other gate. */
+  gates: readonly string[];
+  /** Whether old flag names log a warning, and `--v2-deprecation=not-yet` is rejected. */
+  hasDeprecations: boolean;
+  /** Whether an empty `auto-compaction-mode` is rejected. */
+  requiresCompactionMode: boolean;
+}
+
+export const FLAG_RULES: Record<Version, FlagRules> = {
+  // The flags of 3.4 are not recorded.
+  '3.4': { lacks: () => true, gates: [], hasDeprecations: false, requiresCompactionMode: false },
+  '3.5': {
+    lacks: (name) => SINCE_3_6.includes(name) || ONLY_3_6.includes(name) || oldNameOf(name) !== undefined,
+    gates: [],
+    hasDeprecations: false,
+    requiresCompactionMode: false,
+  },
+  '3.6': {
+    lacks: (name) => UNTIL_3_5.includes(name),
+    gates: GATES_SINCE_3_6,
+    hasDeprecations: true,
+    requiresCompactionMode: true,
+  },
+  '3.7': {
+    lacks: (name) => UNTIL_3_5.includes(name) || UNTIL_3_6.includes(name) || isOldName(name),
+    gates: [...GATES_SINCE_3_6, 'FastLeaseKeepAlive', 'PriorityRequest'],
+    hasDeprecations: true,
+    requiresCompactionMode: true,
+  },
+};
 
 /** Returns whether an etcd version, 3.5 or later, has the flag. */
 export function isKnownTo(version: Version, name: ServeFlag): boolean {
-  const [first, last] = spanOf(name) ?? [];
-  if (first === undefined || last === undefined) return false;
-  return compareVersions(first, version) <= 0 && compareVersions(version, last) <= 0;
+  return !OWN_FLAGS.includes(name) && !IN_NONE.includes(name) && !FLAG_RULES[version].lacks(name);
 }
 
-/** Returns the first and last known versions that have the flag. */
-function spanOf(name: ServeFlag): [Version, Version] | undefined {
-  if (OWN_FLAGS.includes(name) || IN_NONE.includes(name)) return undefined;
-  if (ONLY_3_6.includes(name)) return ['3.6', '3.6'];
-  if (UNTIL_3_5.includes(name)) return ['3.5', '3.5'];
-  if (UNTIL_3_6.includes(name) || isOldName(name)) return ['3.5', '3.6'];
-  const isNew = SINCE_3_6.includes(name) || oldNameOf(name) !== undefined;
-  return [isNew ? '3.6' : '3.5', '3.7'];
-}
-
-/** Returns the feature gates of an etcd version. etcd exits on any other gate. */
+/** Returns the feature gates of an etcd version. */
 export function gatesOf(version: Version): readonly string[] {
-  if (compareVersions(version, '3.6') < 0) return [];
-  return compareVersions(version, '3.7') < 0 ? GATES_SINCE_3_6 : [...GATES_SINCE_3_6, ...GATES_SINCE_3_7];
+  return FLAG_RULES[version].gates;
 }
 
 /** Returns the flags that `from` has and `to` lacks. */

@@ -4,6 +4,7 @@
  * effect.
  */
 import { UnsupportedError, UsageError } from '../../errors.ts';
+import { DEFAULT_VERSION, SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText, flagValues } from '../flags.ts';
 import { readConfigFile, type Setting } from './config-file.ts';
 import { deprecationOf } from './deprecations.ts';
@@ -15,6 +16,7 @@ import {
   type ServeFlag,
   variableOf,
 } from './flags.ts';
+import { FLAG_RULES } from './known-flags.ts';
 
 /** A message to log once the logger exists. */
 export interface SettingNote {
@@ -257,15 +259,16 @@ function checkDeprecated(
   isFromFile: boolean,
   notes: SettingNote[],
 ): void {
-  const is35 = raw.get('emulate')?.text === '3.5';
+  const emulated = SUPPORTED_VERSIONS.find((version) => version === raw.get('emulate')?.text);
+  const { hasDeprecations } = FLAG_RULES[emulated ?? DEFAULT_VERSION];
   const stage = raw.get('v2-deprecation');
-  const stages = is35 ? ['not-yet', ...V2_STAGES] : V2_STAGES;
+  const stages = hasDeprecations ? V2_STAGES : ['not-yet', ...V2_STAGES];
   // etcd does not check the stage in a configuration file.
   if (stage && !isFromFile && !stages.includes(stage.text))
     throw new UsageError('usage', `invalid value ${JSON.stringify(stage.text)} for ${stage.origin}`, {
       hint: `remove it, or use one of ${stages.join(', ')}`,
     });
-  if (is35) return;
+  if (!hasDeprecations) return;
   for (const [name, { text }] of raw) {
     const message = deprecationOf(name, text);
     if (message !== undefined) notes.push({ level: 'warn', fields: {}, message });

@@ -1,4 +1,5 @@
 /** Server flags that take effect, with the defaults of etcd 3.6 (server/embed/config.go). */
+import { DEFAULT_VERSION, SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { used } from './flag-row.ts';
 
 const MEMBER = 'Member';
@@ -24,8 +25,8 @@ export const USED_FLAGS = {
   emulate: used(
     MEMBER,
     'text',
-    'Behave like this etcd version (default: that of the directory; 3.6 if new)',
-    { words: ['3.5', '3.6', '3.7'] },
+    `Behave like this etcd version (default: that of the directory; ${DEFAULT_VERSION} if new)`,
+    { words: SUPPORTED_VERSIONS },
   ),
   'shutdown-timeout': used(MEMBER, 'duration', 'Wait this long for running calls after SIGTERM', {
     default: '10s',

@@ -21,14 +21,9 @@ import { type MigrationPaths, readMember } from '../../member/reader.ts';
 import { readDatabaseSchema } from '../../member/schema-reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
-import {
-  compareMinor,
-  detectSchema,
-  formatMinor,
-  isBeforeStorageVersion,
-  type MinorVersion,
-} from '../../store/schema/migrate.ts';
+import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
+import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { stageSegment, stageSnap } from './migrate/files.ts';
 import { type MigrationPlan, planAll } from './migrate/plan.ts';
 import { engineOf } from './rewrite/engines.ts';
@@ -252,7 +247,7 @@ async function verifyMigrated(plan: MigrationPlan, job: Job, { target }: Migrate
 function logDone({ steps, failure, fix }: MigrationPlan, target: MinorVersion, { log }: Context): void {
   if (!failure)
     for (const step of steps) log.info({ 'new-storage-version': step }, 'updated storage version');
-  else if (isBeforeStorageVersion(target)) log.warn({}, 'forcefully cleared storage version');
+  else if (!traitsOf(target).hasStorageVersion) log.warn({}, 'forcefully cleared storage version');
   else log.warn({ 'storage-version': formatMinor(target) }, 'forcefully set storage version');
   for (const change of fix?.changes ?? []) log.info({ change }, 'removed an obstacle');
 }

@@ -17,7 +17,7 @@ import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { recognise } from '../../member/paths.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
 import { assertOutside } from '../output-path.ts';
 import { describeLosses, describeRecovery } from '../recover-summary.ts';
 import { type Bump, hasKubernetesData, planBump } from './restore/bump.ts';
@@ -306,7 +306,11 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
       isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
       isRewound: options.until !== undefined && options.bump === undefined && !bump,
       hasUnconfirmedMembers:
-        takesMembers(options) && !plan.members && facts.version === '3.4' && cluster.members.length > 1,
+        takesMembers(options) &&
+        !plan.members &&
+        facts.version !== undefined &&
+        !TRAITS[facts.version].keepsBucketsCurrent &&
+        cluster.members.length > 1,
       isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && isDirectory(plan.original.path),
     },
     targetVersion,

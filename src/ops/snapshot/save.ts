@@ -13,7 +13,7 @@ import { runningMember } from '../../member/assert-stopped.ts';
 import { type Base, openBase } from '../../state/base.ts';
 import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
 import { boltSource } from '../../store/rewrite.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 import { OutputFile } from '../output-file.ts';
 import { writeBackup, type WrittenBackup } from '../write-backup.ts';
 

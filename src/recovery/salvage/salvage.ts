@@ -14,8 +14,8 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';
 import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
-import type { Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
 import type { InputDatabase } from '../inputs/database.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
 import type { Loss } from '../losses.ts';
@@ -95,7 +95,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   rows.put('meta', Buffer.from('consistent_index'), encodeIndex(historyEnd.index ?? trees[0]?.index ?? 1));
   const term = historyEnd.index === trees[0]?.index ? trees[0]?.schema.term : undefined;
   const walTerm = job.wal.termAt(historyEnd.index ?? 0);
-  if (version !== '3.4' && term === undefined && walTerm)
+  if (TRAITS[version].storesTerm && term === undefined && walTerm)
     rows.put('meta', Buffer.from('term'), encodeIndex(walTerm));
   const isCut = revision < historyEnd.revision;
   const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];

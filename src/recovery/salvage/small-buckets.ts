@@ -7,8 +7,9 @@ import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
-import type { BucketName, Version } from '../../store/schema/buckets.ts';
+import type { BucketName } from '../../store/schema/buckets.ts';
 import { encodeIndex, type Row } from '../../store/schema/rows.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
 import type { Loss } from '../losses.ts';
 import type { StateTree } from '../pages/tree.ts';
 
@@ -46,9 +47,10 @@ export function assembleSmallBuckets(
     losses.push({ kind: 'bucket', message: `${content} ${state}` });
   }
   if (trees[0]?.damaged.has('lease')) putRows(rows, 'lease', trees[0].rows.get('lease')?.filter(isLeaseRow));
-  if (trees.every(({ damaged }) => damaged.has('meta')) && version !== '3.4') {
+  if (trees.every(({ damaged }) => damaged.has('meta')) && TRAITS[version].storesTerm) {
     rows.put('meta', Buffer.from('term'), encodeIndex(1));
-    if (version !== '3.5') rows.put('meta', Buffer.from('storageVersion'), Buffer.from(`${version}.0`));
+    if (TRAITS[version].hasStorageVersion)
+      rows.put('meta', Buffer.from('storageVersion'), Buffer.from(`${version}.0`));
   }
   return { rows, losses };
 }

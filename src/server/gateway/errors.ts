@@ -3,7 +3,8 @@
  * codes and bodies.
  */
 import { RpcError, STATUS, type Status } from '../../rpc/status.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
+import { emulationOf } from '../emulation.ts';
 
 const HTTP_CODES: Readonly<Record<Status, number>> = {
   [STATUS.ok]: 200,
@@ -40,22 +41,19 @@ const HTTP_TEXTS: Readonly<Record<number, string>> = {
   504: 'Gateway Timeout',
 };
 
-/** Returns whether this etcd version uses grpc-gateway v1. */
-export const isFirstGateway = (emulated: Version): boolean => emulated === '3.4' || emulated === '3.5';
-
 export function httpCodeOf(status: Status, emulated: Version): number {
-  return status === STATUS.cancelled && isFirstGateway(emulated) ? 408 : HTTP_CODES[status];
+  return status === STATUS.cancelled && emulationOf(emulated).hasFirstGateway ? 408 : HTTP_CODES[status];
 }
 
 /** Returns the body of an error response. */
 export function errorBody({ status, message }: RpcError, emulated: Version): string {
-  const first = isFirstGateway(emulated) ? { error: message } : {};
+  const first = emulationOf(emulated).hasFirstGateway ? { error: message } : {};
   return JSON.stringify({ ...first, code: status, message: message === '' ? undefined : message });
 }
 
 /** Returns the line that reports an error in a stream, without the newline. */
 export function errorLine({ status, message }: RpcError, emulated: Version): string {
-  if (!isFirstGateway(emulated)) return JSON.stringify({ error: { code: status, message } });
+  if (!emulationOf(emulated).hasFirstGateway) return JSON.stringify({ error: { code: status, message } });
   const code = httpCodeOf(status, emulated);
   return JSON.stringify({
     error: { grpc_code: status, http_code: code, message, http_status: HTTP_TEXTS[code] },

@@ -5,13 +5,14 @@
 import { posix } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
+import { emulationOf } from '../emulation.ts';
 import type { ServerLog } from '../log.ts';
 import { fail, type HttpRequest, type HttpResponse, takeBody } from '../monitor/http-exchange.ts';
 import type { Method, MethodTable } from '../transport/methods.ts';
 import { JsonInbox, readMessage } from './body.ts';
 import { type GatewayCall, GatewayStream, GatewayUnary, OneMessage } from './call.ts';
-import { errorBody, errorLine, httpCodeOf, isFirstGateway, noMethod, noRoute } from './errors.ts';
+import { errorBody, errorLine, httpCodeOf, noMethod, noRoute } from './errors.ts';
 import { metadataOf, timeoutOf } from './metadata.ts';
 import { type Route, ROUTES } from './routes.ts';
 
@@ -103,7 +104,7 @@ export class Gateway {
     takeBody(request, response);
     const error = route === undefined ? noRoute() : noMethod();
     const emulated = this.#options.emulated();
-    if (isFirstGateway(emulated)) fail(response, route === undefined ? 404 : 405, error.message);
+    if (emulationOf(emulated).hasFirstGateway) fail(response, route === undefined ? 404 : 405, error.message);
     else this.#writeError(response, error);
   }
 

@@ -3,6 +3,7 @@
  * and status codes match Go's net/http and etcd v3.6 (server/etcdserver/api/etcdhttp, server/embed/serve.go). Only the
  * gateway uses request bodies. Other bodies are discarded, and a large one closes the connection.
  */
+import { parseVersion, traitsOf } from '../../store/versions.ts';
 import type { ServerLog } from '../log.ts';
 import { debugVars } from './debug-vars.ts';
 import { checksOf, type HealthCheck, readHealth, runChecks } from './health.ts';
@@ -152,11 +153,11 @@ function isGet({ request, response, path }: Exchange, log?: ServerLog): boolean 
 
 function answerVersion(exchange: Exchange, { view }: HttpOptions): void {
   if (!isGet(exchange)) return;
+  const { hasStorageVersion } = traitsOf(parseVersion(view.serverVersion)!);
   const versions = {
     etcdserver: view.serverVersion,
     etcdcluster: view.clusterVersion ?? 'not_decided',
-    // etcd 3.5 has no storage version.
-    ...(view.serverVersion.startsWith('3.5.') ? {} : { storage: view.storageVersion ?? 'unknown' }),
+    ...(hasStorageVersion ? { storage: view.storageVersion ?? 'unknown' } : {}),
   };
   exchange.response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(versions));
 }

@@ -1,9 +1,7 @@
 /** Implements `ServerView` on top of the server's core. */
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
-import type { Version } from '../../store/schema/buckets.ts';
-import { formatFull } from '../../store/schema/migrate.ts';
+import { formatFull, TRAITS, type Version } from '../../store/versions.ts';
 import type { Core } from '../core.ts';
-import { releaseOf } from '../emulation.ts';
 import type { Services } from '../services.ts';
 import { clusterVersionOf, storedVersionOf } from '../versions.ts';
 import type { ActiveAlarm, ServerView } from './server-view.ts';
@@ -25,7 +23,7 @@ export function viewOf(core: Core, { emulated, quotaBytes, stats, services }: Vi
   const { applier, backend, keys, identity } = core;
   return {
     memberId: identity.memberId,
-    serverVersion: releaseOf(emulated),
+    serverVersion: TRAITS[emulated].release,
     get clusterVersion() {
       const version = clusterVersionOf(backend);
       return version && formatFull(version);

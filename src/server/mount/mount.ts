@@ -25,7 +25,7 @@ import { type Database, openDatabase, startDigest } from '../../store/database.t
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import { knownVersion, type Version } from '../../store/schema/buckets.ts';
+import { knownVersion, SUPPORTED_VERSIONS, TRAITS, type Version } from '../../store/versions.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
 import { BoltBackend } from '../backend/bolt.ts';
 import { Layers } from '../backend/layers.ts';
@@ -262,5 +262,5 @@ async function openScratch(
 
 function versionOf(rows: Backend): Version {
   const version = knownVersion(storageVersionOf(rows));
-  return version === undefined || version === '3.4' ? '3.5' : version;
+  return version === undefined ? SUPPORTED_VERSIONS[0]! : TRAITS[version].supportedAs;
 }

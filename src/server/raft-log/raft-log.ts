@@ -13,8 +13,8 @@ import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
-import { type RaftSnapshot, saveSnapFile, snapPath, zerosOf } from '../../member/snap-file.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import { type RaftSnapshot, saveSnapFile, snapPath } from '../../member/snap-file.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
 import type { ServerLog } from '../log.ts';
 import { type EntryInput, FrameBuffer, type FrameMark } from './frames.ts';
 import { purgeLog, type Purged } from './purge.ts';
@@ -102,7 +102,7 @@ export class RaftLog {
     this.#lastIndex = tail.lastIndex;
     this.#sequence = tail.sequence;
     this.#file = file;
-    this.#frames = new FrameBuffer({ zeros: zerosOf(options.version), crc: tail.crc });
+    this.#frames = new FrameBuffer({ zeros: TRAITS[options.version].zeros, crc: tail.crc });
     this.#written = this.#frames.mark();
     file.use();
     this.#prepare();
@@ -118,7 +118,7 @@ export class RaftLog {
     removeTree(disk, temporary);
     const staged = stageDirectory(disk, walDir, { temporary });
     const name = formatSegmentName({ sequence: 0, index: 0 });
-    const frames = new FrameBuffer({ zeros: zerosOf(options.version), crc: 0 });
+    const frames = new FrameBuffer({ zeros: TRAITS[options.version].zeros, crc: 0 });
     frames.crcRecord().metadata(metadata).snapshot({ index: 0, term: 0 });
     let state: HardState | undefined;
     for (const batch of batches) {
@@ -221,14 +221,14 @@ export class RaftLog {
     this.#check();
     const { disk, snapDir, version } = this.#options;
     const began = performance.now();
-    await saveSnapFile(disk, snapPath(snapDir, snapshot), { snapshot, zeros: zerosOf(version) });
+    await saveSnapFile(disk, snapPath(snapDir, snapshot), { snapshot, zeros: TRAITS[version].zeros });
     this.#options.stats?.snapFsync.observe((performance.now() - began) / 1000);
     this.#check();
     const { index, term, confState } = snapshot;
     // Raise the commit index to the snapshot's index, because a server ignores uncommitted snapshots at startup.
     const state = { ...this.#state, commit: Math.max(this.#state.commit, index) };
     if (!isSame(state, this.#state)) this.#frames.state(state);
-    this.#frames.snapshot({ index, term, ...(version === '3.4' ? {} : { confState }) });
+    this.#frames.snapshot({ index, term, ...(TRAITS[version].storesTerm ? { confState } : {}) });
     this.#write();
     this.#state = state;
     await this.sync();

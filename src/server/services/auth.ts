@@ -9,12 +9,13 @@ import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { Value } from '../../format/proto/message.ts';
 import type { RequestName } from '../../format/proto/request.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 import type { AccessStats } from '../auth/access-stats.ts';
 import type { Access } from '../auth/access.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/tokens.ts';
 import type { Core } from '../core.ts';
+import { emulationOf } from '../emulation.ts';
 import { etcdError } from '../rpc-errors.ts';
 import type { Call, Methods, UnaryHandler } from '../transport/handler-types.ts';
 import { unary } from './method.ts';
@@ -83,8 +84,7 @@ export function authService(core: Core, options: AuthServiceOptions): Methods {
     ),
     AuthStatus: unary(requests.authStatusRequest, service.authStatusResponse, (asked, call) =>
       access.as(call, (caller) => {
-        // Since 3.7, any caller may read the auth status.
-        if (emulated === '3.7') void caller.info;
+        if (emulationOf(emulated).isAuthStatusPublic) void caller.info;
         else caller.check('authStatus', { authStatus: asked });
         return { header: core.header(), enabled: users.isEnabled, authRevision: users.revision };
       }),

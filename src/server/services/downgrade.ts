@@ -11,9 +11,15 @@ import {
 } from '../../format/proto/maintenance-service.ts';
 import type { Value } from '../../format/proto/message.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import type { Version } from '../../store/schema/buckets.ts';
-import { formatFull, formatMinor, type MinorVersion, parseVersion } from '../../store/schema/migrate.ts';
+import {
+  formatFull,
+  formatMinor,
+  type MinorVersion,
+  parseVersion,
+  type Version,
+} from '../../store/versions.ts';
 import type { Core } from '../core.ts';
+import { emulationOf } from '../emulation.ts';
 import { etcdError, rpcErrorOf } from '../rpc-errors.ts';
 import type { UnaryHandler } from '../transport/handler-types.ts';
 import { clusterVersionOf, downgradeOf, setStorageVersion } from '../versions.ts';
@@ -47,7 +53,7 @@ class Downgrade {
   constructor(core: Core, emulated: Version) {
     this.#core = core;
     this.#emulated = emulated;
-    this.#isMarkOnly = emulated === '3.4' || emulated === '3.5';
+    this.#isMarkOnly = emulationOf(emulated).onlyMarksDowngrade;
   }
 
   /** Returns a response with the cluster version at the time of the request. */

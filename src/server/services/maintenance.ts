@@ -26,9 +26,10 @@ import {
 import type { DurableView } from '../../store/backend/backend.ts';
 import { hashDatabase } from '../../store/database-hash.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import { emulationOf } from '../emulation.ts';
 import { DiskStats } from '../monitor/stats.ts';
 import { etcdError, readOnlyError } from '../rpc-errors.ts';
 import type { Call, Methods } from '../transport/handler-types.ts';
@@ -52,7 +53,7 @@ export interface MaintenanceOptions {
 export function maintenanceService(core: Core, options: MaintenanceOptions): Methods {
   const defragment = defragmenter(core, options);
   const { stats = new DiskStats() } = options;
-  const isSince36 = options.emulated !== '3.5' && options.emulated !== '3.4';
+  const { hasMaintenanceDetails } = emulationOf(options.emulated);
   return {
     unary: {
       '/etcdserverpb.Maintenance/Alarm': unary(alarmRequest, alarmResponse, async (request, call) => {
@@ -64,7 +65,7 @@ export function maintenanceService(core: Core, options: MaintenanceOptions): Met
       }),
       '/etcdserverpb.Maintenance/Status': unary(statusRequest, statusResponse, () => ({
         ...statusOf(core, options),
-        ...(isSince36 ? detailsOf(core, options) : {}),
+        ...(hasMaintenanceDetails ? detailsOf(core, options) : {}),
       })),
       '/etcdserverpb.Maintenance/Defragment': unary(defragmentRequest, defragmentResponse, async () => {
         await defragment();
@@ -87,7 +88,7 @@ export function maintenanceService(core: Core, options: MaintenanceOptions): Met
             header: { ...core.header(), revision: Math.max(current, found.hashRevision) },
             hash: found.hash,
             compactRevision: BigInt(found.compactRevision),
-            ...(isSince36 ? { hashRevision: found.hashRevision } : {}),
+            ...(hasMaintenanceDetails ? { hashRevision: found.hashRevision } : {}),
           };
         }),
       ),
@@ -100,7 +101,7 @@ export function maintenanceService(core: Core, options: MaintenanceOptions): Met
     },
     stream: {
       '/etcdserverpb.Maintenance/Snapshot': snapshotHandler(core, {
-        isVersionSent: isSince36,
+        isVersionSent: hasMaintenanceDetails,
         stats,
       }),
     },
@@ -150,7 +151,7 @@ function detailsOf({ backend }: Core, { quotaBytes }: MaintenanceOptions): Statu
  */
 function showAlarm({ memberId, alarm }: AlarmMember, emulated: Version): string {
   const fields = [`memberID:${memberId}`, `alarm:${ALARM_NAMES[alarm] ?? alarm}`];
-  return emulated === '3.7' ? fields.join(' ') : fields.map((field) => `${field} `).join('');
+  return fields.join(' ') + (emulationOf(emulated).hasTrailingSpace ? ' ' : '');
 }
 
 /** Returns a function that defragments the database. Concurrent calls run sequentially. */

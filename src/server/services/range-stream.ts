@@ -11,9 +11,10 @@ import { planOf } from '../../store/apply/range-plan.ts';
 import { type ReadContext, readRange } from '../../store/apply/range.ts';
 import { viewKeyValue, withoutValue } from '../../store/mvcc/key-value.ts';
 import { assertAmong, rangeOf } from '../../store/mvcc/store.ts';
-import { compareVersions, type Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
+import { emulationOf } from '../emulation.ts';
 import type { RequestStats } from '../monitor/stats.ts';
 import { inTurns, type Methods } from '../transport/handler-types.ts';
 import { checkRange } from './kv-checks.ts';
@@ -65,7 +66,7 @@ export function rangeStreamService(
 }
 
 function checkStreamable(request: RangeRequest, emulated: Version): void {
-  if (compareVersions(emulated, '3.7') < 0)
+  if (!emulationOf(emulated).hasRangeStream)
     throw new RpcError(STATUS.unimplemented, 'unknown method RangeStream for service etcdserverpb.KV');
   checkRange(request);
   const { rank, isDescending, isWanted } = planOf(request);

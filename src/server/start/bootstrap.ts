@@ -8,15 +8,14 @@ import type { MemberPaths } from '../../member/paths.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import { compareVersions, type Version } from '../../store/schema/buckets.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
+import { DEFAULT_VERSION, TRAITS, type Version } from '../../store/versions.ts';
 import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
 import type { OpenMemberOptions, StartedMember } from './member-options.ts';
 import { confStateOf } from './membership.ts';
 import { applyOwn, batchOf, NO_OP, OwnEntries } from './own-entries.ts';
 import { RequestIds } from './request-ids.ts';
 
-const DEFAULT_VERSION: Version = '3.6';
 /** Term in which the initial members join, and the term of the first leader. */
 const JOIN_TERM = 1;
 const FIRST_TERM = 2;
@@ -35,7 +34,7 @@ export async function startNewMember(
   const { clusterId, member } = await options.firstMember();
   const version = options.emulate ?? DEFAULT_VERSION;
   backend.put('auth', AUTH_REVISION, encodeIndex(FIRST_AUTH_REVISION));
-  if (compareVersions(version, '3.6') >= 0) backend.put('meta', STORAGE_VERSION, Buffer.from(`${version}.0`));
+  if (TRAITS[version].hasStorageVersion) backend.put('meta', STORAGE_VERSION, Buffer.from(`${version}.0`));
   await backend.commit();
 
   const requestIds = new RequestIds(member.id, nowMs());

@@ -15,8 +15,7 @@ import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { Users } from '../../store/apply/users.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import { compareVersions, type Version, VERSIONS } from '../../store/schema/buckets.ts';
-import { parseVersion } from '../../store/schema/migrate.ts';
+import { compareVersions, NEWEST_VERSION, parseVersion, TRAITS, type Version } from '../../store/versions.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
 import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
 import { changesToOneMember, sayWhatIsDropped } from './forced.ts';
@@ -26,7 +25,7 @@ import { confStateOf } from './membership.ts';
 import { applyOwn, batchOf, NO_OP, OwnEntries } from './own-entries.ts';
 import { RequestIds } from './request-ids.ts';
 
-const NEWEST = parseVersion(VERSIONS.at(-1)!)!;
+const NEWEST = parseVersion(NEWEST_VERSION)!;
 
 /** Throws `log.start` if the WAL does not continue the database, or `schema.version` for an unknown version. */
 export function assertUsable({ schema, wal, applied, paths }: MemberFiles): void {
@@ -77,7 +76,7 @@ export async function startExistingMember(
   const { paths, wal, last: segment, snap } = files;
   const { disk, pacer, log: messages, name, isForcedNew = false, nowMs = Date.now } = options;
   const { own, written: version } = chooseVersions(files, options.emulate);
-  const hasTerm = compareVersions(own, '3.5') >= 0;
+  const hasTerm = TRAITS[own].storesTerm;
   await syncFile(segment.path, disk);
   const applier = new Applier(backend, await MvccStore.open(backend, pacer), {
     ...options.applying?.(backend),

@@ -6,7 +6,7 @@ import type { MemberPaths } from '../../member/paths.ts';
 import type { Applier, ApplierOptions } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { SupportedVersion, Version } from '../../store/versions.ts';
 import type { BoltOptions } from '../backend/bolt.ts';
 import type { ServerLog } from '../log.ts';
 import type { LogStats, RaftLog } from '../raft-log/raft-log.ts';
@@ -23,7 +23,7 @@ export interface OpenMemberOptions {
   /** Returns the applier's options, such as the minimum lease TTL and the quota check. */
   applying?: ((backend: DurableBackend) => Omit<ApplierOptions, 'hasTerm'>) | undefined;
   /** Version whose encoding is written. Defaults to the directory's version, or 3.6 for a new directory. */
-  emulate?: Exclude<Version, '3.4'> | undefined;
+  emulate?: SupportedVersion | undefined;
   /** Whether to turn the member into a single-member cluster (`--force-new-cluster`). */
   isForcedNew?: boolean | undefined;
   /** Whether to accept a WAL whose cluster id differs from that of the database. */

@@ -5,7 +5,7 @@ import type { V2Store } from '../../format/snap/v2store.ts';
 import { type RaftSnapshot, v2StoreBytes } from '../../member/snap-file.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import type { Version } from '../../store/schema/buckets.ts';
+import type { Version } from '../../store/versions.ts';
 
 /** Returns the ids of voters and learners in ascending order. */
 export function confStateOf({ cluster }: Pick<Applier, 'cluster'>): { voters: bigint[]; learners: bigint[] } {

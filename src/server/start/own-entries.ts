@@ -10,9 +10,8 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raf
 import { internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import { VERSION_PATH } from '../../format/proto/v2-paths.ts';
 import { v2Request } from '../../format/proto/v2pb.ts';
-import { zerosOf } from '../../member/snap-file.ts';
 import type { Applier } from '../../store/apply/applier.ts';
-import { compareVersions, type Version } from '../../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
 import type { EntryInput } from '../raft-log/frames.ts';
 import type { OwnBatch } from '../raft-log/raft-log.ts';
 import type { RequestIds } from './request-ids.ts';
@@ -61,13 +60,13 @@ export class OwnEntries {
   }
 
   get #isV2(): boolean {
-    return compareVersions(this.#version, '3.6') < 0;
+    return TRAITS[this.#version].usesV2Store;
   }
 
   #change(change: Parameters<typeof confChange.encode>[0]): EntryBody {
     return {
       type: ENTRY_TYPE.confChange,
-      data: confChange.encode(change, { zeros: zerosOf(this.#version) }),
+      data: confChange.encode(change, { zeros: TRAITS[this.#version].zeros }),
     };
   }
 

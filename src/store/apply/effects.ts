@@ -3,7 +3,7 @@ import type { RequestName } from '../../format/proto/request.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
 import type { MvccStore } from '../mvcc/store.ts';
-import { compareVersions, knownVersion } from '../schema/buckets.ts';
+import { knownVersion, TRAITS } from '../versions.ts';
 import type { Alarms } from './alarms.ts';
 import type { Cluster } from './cluster.ts';
 import type { Leases } from './leases.ts';
@@ -28,8 +28,6 @@ export interface ApplyState {
   alarms: Alarms;
 }
 
-const STORED_CHECKPOINTS = '3.6';
-
 export function effectsOn(state: ApplyState): Effects {
   return { ...onKeys(state), ...onLeases(state), ...onUsers(state), ...onCluster(state) };
 }
@@ -53,10 +51,10 @@ function onLeases({ leases, cluster }: ApplyState): Effects {
   };
 }
 
-/** Returns whether the remaining TTL of a lease is written to the backend. etcd does so from cluster version 3.6 on. */
+/** Returns whether the remaining TTL of a lease is written to the backend. */
 function storesCheckpoints(cluster: Cluster): boolean {
   const version = knownVersion(cluster.version ?? '');
-  return version !== undefined && compareVersions(version, STORED_CHECKPOINTS) >= 0;
+  return version !== undefined && TRAITS[version].storesCheckpoints;
 }
 
 function onUsers({ users }: ApplyState): Effects {

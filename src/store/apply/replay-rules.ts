@@ -3,7 +3,7 @@
  * that replays an entry, not on the version that wrote it.
  */
 import type { RequestOp, TxnRequest } from '../../format/proto/rpcpb.ts';
-import type { Version } from '../schema/buckets.ts';
+import type { Version } from '../versions.ts';
 
 export interface ReplayRules {
   /**

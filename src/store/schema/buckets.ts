@@ -1,10 +1,7 @@
 /**
  * The buckets and fields of etcd's schema, and the versions that added them. Source: etcd v3.6 server/storage/schema.
  */
-
-/** A minor version of etcd, such as `3.6`. */
-export type Version = '3.4' | '3.5' | '3.6' | '3.7';
-export const VERSIONS: readonly Version[] = ['3.4', '3.5', '3.6', '3.7'];
+import type { Version } from '../versions.ts';
 
 /** The buckets that every server since 3.0 creates at startup, sorted by name. */
 export const BUCKETS = [
@@ -21,28 +18,16 @@ export const BUCKETS = [
 ] as const;
 export type BucketName = (typeof BUCKETS)[number];
 
-/** Fields of bucket `meta`, with the version that added each. */
-export const META_FIELDS = {
-  consistent_index: '3.4',
-  term: '3.5',
-  confState: '3.5',
-  storageVersion: '3.6',
-  scheduledCompactRev: '3.4',
-  finishedCompactRev: '3.4',
-} as const satisfies Record<string, Version>;
-export type MetaField = keyof typeof META_FIELDS;
+/** Fields of bucket `meta` that each version added, and that a downgrade removes. */
+export const ADDED_META_FIELDS = {
+  '3.4': ['consistent_index', 'scheduledCompactRev', 'finishedCompactRev'],
+  '3.5': ['term', 'confState'],
+  '3.6': ['storageVersion'],
+  '3.7': [],
+} as const satisfies Record<Version, readonly string[]>;
+export const META_FIELDS = Object.values(ADDED_META_FIELDS).flat();
+export type MetaField = (typeof META_FIELDS)[number];
 
 /** Fields of bucket `cluster`. */
 export const CLUSTER_VERSION = 'clusterVersion';
 export const DOWNGRADE = 'downgrade';
-
-/** Returns a negative number, zero or a positive number as `a` is older than, equal to or newer than `b`. */
-export function compareVersions(a: Version, b: Version): number {
-  return VERSIONS.indexOf(a) - VERSIONS.indexOf(b);
-}
-
-/** Returns the minor version of a text such as `3.6.0` or `3.6`, if this build knows it. */
-export function knownVersion(text: string): Version | undefined {
-  const match = /^(\d+\.\d+)(?:\.\d+.*)?$/.exec(text);
-  return VERSIONS.find((version) => version === match?.[1]);
-}

@@ -5,14 +5,18 @@
  */
 import { UnsupportedError } from '../../errors.ts';
 import type { BucketEdit, Edits } from '../rewrite.ts';
-import type { BucketName, MetaField, Version } from './buckets.ts';
+import {
+  formatFull,
+  formatMinor,
+  type MinorVersion,
+  NEWEST_VERSION,
+  parseVersion,
+  SUPPORTED_VERSIONS,
+  traitsOf,
+  type Version,
+} from '../versions.ts';
+import { ADDED_META_FIELDS, type BucketName, type MetaField } from './buckets.ts';
 import type { SchemaState } from './state.ts';
-
-/** A schema version. etcd always stores patch 0. */
-export interface MinorVersion {
-  major: number;
-  minor: number;
-}
 
 /** One step to an adjacent minor version. */
 export interface SchemaStep {
@@ -20,55 +24,11 @@ export interface SchemaStep {
   edits: Edits;
 }
 
-interface Field {
-  bucket: BucketName;
-  key: MetaField;
-}
-
-const STORAGE_VERSION: Field = { bucket: 'meta', key: 'storageVersion' };
-
-/**
- * Fields that each minor version of etcd 3 added, and that a downgrade removes. An upgrade sets only the storage
- * version; the server writes the others. Migrations across a version that is not listed are unsupported.
- */
-const ADDED: ReadonlyMap<number, readonly Field[]> = new Map([
-  [
-    5,
-    [
-      { bucket: 'meta', key: 'term' },
-      { bucket: 'meta', key: 'confState' },
-    ],
-  ],
-  [6, [STORAGE_VERSION]],
-  [7, []],
-]);
-
-/** Formats a version as `3.6`. */
-export function formatMinor({ major, minor }: MinorVersion): string {
-  return `${major}.${minor}`;
-}
-
-/** Formats a version as `3.6.0`, the form used in buckets and requests. */
-export function formatFull(version: MinorVersion): string {
-  return `${formatMinor(version)}.0`;
-}
-
-/** Returns the minor version of `3.6`, `3.6.0` or `3.6.0-rc.1`, or undefined if `text` is not a version. */
-export function parseVersion(text: string): MinorVersion | undefined {
-  const found = /^(\d{1,9})\.(\d{1,9})(?:\.\d+(?:[-+].*)?)?$/.exec(text);
-  return found ? { major: Number(found[1]), minor: Number(found[2]) } : undefined;
-}
-
-/** Returns a negative number, zero or a positive number as `a` is older than, equal to or newer than `b`. */
-export function compareMinor(a: MinorVersion, b: MinorVersion): number {
-  return a.major - b.major || a.minor - b.minor;
-}
-
 /** Returns the schema version. Throws `migrate.unsupported` for 3.4, which stores neither a version nor a term. */
 export function detectSchema(state: SchemaState, file: string): MinorVersion {
   const stored = state.storageVersion === undefined ? undefined : parseVersion(state.storageVersion);
   if (stored) return stored;
-  if ((state.term ?? 0) > 0) return { major: 3, minor: 5 };
+  if ((state.term ?? 0) > 0) return parseVersion('3.5')!;
   throw new UnsupportedError('migrate.unsupported', `${file} carries no term: missing term information`, {
     where: { file },
     hint: 'the data is of etcd 3.4 or older: start etcd 3.5 on it once, stop it, then migrate',
@@ -84,9 +44,9 @@ export function planMigration(from: MinorVersion, to: MinorVersion): SchemaStep[
     const isUpgrade = at.minor < to.minor;
     const next = { major: at.major, minor: at.minor + (isUpgrade ? 1 : -1) };
     const higher = isUpgrade ? next : at;
-    const fields = higher.major === 3 ? ADDED.get(higher.minor) : undefined;
-    if (!fields) throw unplannable(`version "${formatFull(higher)}" is not supported`);
-    steps.push({ to: next, edits: stepEdits(fields, next, isUpgrade) });
+    const version = SUPPORTED_VERSIONS.find((known) => known === formatMinor(higher));
+    if (!version) throw unplannable(`version "${formatFull(higher)}" is not supported`);
+    steps.push({ to: next, edits: stepEdits(ADDED_META_FIELDS[version], next, isUpgrade) });
     at = next;
   }
   return steps;
@@ -94,27 +54,25 @@ export function planMigration(from: MinorVersion, to: MinorVersion): SchemaStep[
 
 function unplannable(reason: string): UnsupportedError {
   const message = `cannot create migration plan: ${reason}`;
+  const known = `${SUPPORTED_VERSIONS.slice(0, -1).join(', ')} and ${NEWEST_VERSION}`;
   return new UnsupportedError('migrate.unsupported', message, {
-    hint: 'this build knows the schemas of etcd 3.5, 3.6 and 3.7',
+    hint: `this build knows the schemas of etcd ${known}`,
   });
 }
 
-function stepEdits(fields: readonly Field[], next: MinorVersion, isUpgrade: boolean): Edits {
+/** Returns the edits of one step. An upgrade sets only the storage version; the server writes the other fields. */
+function stepEdits(fields: readonly MetaField[], next: MinorVersion, isUpgrade: boolean): Edits {
   const edits: Edits = new Map();
-  if (!isUpgrade) for (const { bucket, key } of fields) setRow(edits, bucket, key, undefined);
-  return isBeforeStorageVersion(next) ? edits : mergeEdits(edits, storageVersionEdits(next));
+  if (!isUpgrade) for (const key of fields) setRow(edits, 'meta', key, undefined);
+  return traitsOf(next).hasStorageVersion ? mergeEdits(edits, storageVersionEdits(next)) : edits;
 }
 
 /** Returns edits that set the storage version unconditionally, or remove it for a version before 3.6. */
 export function storageVersionEdits(version: MinorVersion): Edits {
   const edits: Edits = new Map();
-  const value = isBeforeStorageVersion(version) ? undefined : Buffer.from(formatFull(version));
-  setRow(edits, STORAGE_VERSION.bucket, STORAGE_VERSION.key, value);
+  const value = traitsOf(version).hasStorageVersion ? Buffer.from(formatFull(version)) : undefined;
+  setRow(edits, 'meta', 'storageVersion', value);
   return edits;
-}
-
-export function isBeforeStorageVersion(version: MinorVersion): boolean {
-  return compareMinor(version, { major: 3, minor: 6 }) < 0;
 }
 
 /** Sets a row, or deletes it if `value` is undefined. */

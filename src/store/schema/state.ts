@@ -16,14 +16,8 @@ import { type JsonObject, parseJson } from '../../format/proto/json-ids.ts';
 import { decodeConfState, decodeMember, isObject, type Member } from '../../format/proto/member-json.ts';
 import type { ConfState } from '../../format/proto/raftpb.ts';
 import { type AlarmMember, alarmMember } from '../../format/proto/rpcpb.ts';
-import {
-  type BucketName,
-  CLUSTER_VERSION,
-  DOWNGRADE,
-  knownVersion,
-  type META_FIELDS,
-  type Version,
-} from './buckets.ts';
+import { knownVersion, NEWEST_VERSION, TRAITS, type Traits, type Version } from '../versions.ts';
+import { type BucketName, CLUSTER_VERSION, DOWNGRADE, type MetaField } from './buckets.ts';
 import { decodeOrigin, type Origin, ORIGIN_KEY } from './origin.ts';
 import { indexOf, placeOf, type Row } from './rows.ts';
 
@@ -119,7 +113,7 @@ class SchemaReader {
     return row && this.#attempt(bucket, row, code, () => decode(row.value));
   }
 
-  meta<T>(key: keyof typeof META_FIELDS, decode: (value: Uint8Array) => T): T | undefined {
+  meta<T>(key: MetaField, decode: (value: Uint8Array) => T): T | undefined {
     return this.cell('meta', key, 'schema.meta', decode);
   }
 
@@ -221,4 +215,9 @@ function roleOf(row: Row): Role {
 export function schemaVersionOf(state: SchemaState): Version | undefined {
   if (state.storageVersion !== undefined) return knownVersion(state.storageVersion);
   return (state.term ?? 0) > 0 ? '3.5' : '3.4';
+}
+
+/** Returns the traits of the schema's version, or of the newest version if this build does not know it. */
+export function schemaTraitsOf(state: SchemaState): Traits {
+  return TRAITS[schemaVersionOf(state) ?? NEWEST_VERSION];
 }

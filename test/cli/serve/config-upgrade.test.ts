@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { type ConfigVerdict, judgeConfigFile } from '../../../src/cli/serve/config-upgrade.ts';
-import type { Version } from '../../../src/store/schema/buckets.ts';
+import type { Version } from '../../../src/store/versions.ts';
 import { scratch } from '../../support/scratch.ts';
 
 function judge(t: TestContext, to: Version, lines: readonly string[]): ConfigVerdict {

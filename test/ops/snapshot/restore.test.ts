@@ -17,7 +17,7 @@ import {
   restoreSnapshot,
 } from '../../../src/ops/snapshot/restore.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
-import { VERSIONS } from '../../../src/store/schema/buckets.ts';
+import { VERSIONS } from '../../../src/store/versions.ts';
 import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';
 import { fixture, RESTORED, restoredMemberDir, unpacked } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';

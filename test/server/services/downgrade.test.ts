@@ -8,8 +8,7 @@ import {
 import { STATUS } from '../../../src/rpc/status.ts';
 import { downgradeHandler } from '../../../src/server/services/downgrade.ts';
 import { clusterVersionOf, downgradeOf, storageVersionOf } from '../../../src/server/versions.ts';
-import type { Version } from '../../../src/store/schema/buckets.ts';
-import { formatFull } from '../../../src/store/schema/migrate.ts';
+import { formatFull, type Version } from '../../../src/store/versions.ts';
 import { FakeCall } from '../fake-call.ts';
 import { MemoryCore } from '../memory-core.ts';
 

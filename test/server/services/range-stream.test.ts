@@ -7,7 +7,7 @@ import { STATUS } from '../../../src/rpc/status.ts';
 import { RequestStats } from '../../../src/server/monitor/stats.ts';
 import { rangeStreamService } from '../../../src/server/services/range-stream.ts';
 import { answerRange } from '../../../src/store/apply/range.ts';
-import type { Version } from '../../../src/store/schema/buckets.ts';
+import type { Version } from '../../../src/store/versions.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { MemoryCore } from '../memory-core.ts';

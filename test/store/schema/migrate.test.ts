@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import {
-  compareMinor,
   editsOf,
-  formatFull,
   mergeEdits,
-  parseVersion,
   planMigration,
   schemaEdits,
   storageVersionEdits,
 } from '../../../src/store/schema/migrate.ts';
+import { compareMinor, formatFull, parseVersion } from '../../../src/store/versions.ts';
 
 const minor = (text: string): { major: number; minor: number } => parseVersion(text)!;
 

@@ -9,6 +9,7 @@ import { writeReport } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { ETCDUTL_TRAITS } from '../../style.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { readUntil } from '../../until.ts';
 import { restoreEntries, restoreJson, restoreText } from './restore-printer.ts';
@@ -124,7 +125,8 @@ async function run(call: RestoreCall): Promise<void> {
 
 function readOptions(call: RestoreCall): RestoreOptions {
   const { flags, style } = call;
-  if (style.compat === '3.5' && flags['data-dir'] === undefined && flags['all-members'] === undefined) {
+  const requiresDataDir = style.compat !== undefined && ETCDUTL_TRAITS[style.compat].requiresDataDir;
+  if (requiresDataDir && flags['data-dir'] === undefined && flags['all-members'] === undefined) {
     throw new UsageError('usage', `snapshot restore needs ${flagText('data-dir')}`, {
       upstream: 'required flag(s) "data-dir" not set',
     });

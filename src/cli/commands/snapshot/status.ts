@@ -6,7 +6,7 @@ import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Item, Report } from '../../print/report.ts';
-import type { Style } from '../../style.ts';
+import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
 
 export const status = defineCommand({
   name: 'snapshot status',
@@ -46,8 +46,8 @@ async function run(call: CommandCall): Promise<void> {
  * version is omitted.
  */
 function describeStatus(report: StatusReport, style: Style): Report {
-  const isOld = style.shapes === '3.5';
-  const keyCount = isOld ? report.totalRecords : report.totalKey;
+  const { countsAllRecords } = ETCDUTL_TRAITS[style.shapes];
+  const keyCount = countsAllRecords ? report.totalRecords : report.totalKey;
   const entry: Item[] = [
     { json: 'hash', field: 'Hash', column: 'hash', value: report.hash, cell: report.hash.toString(16) },
     { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
@@ -60,6 +60,7 @@ function describeStatus(report: StatusReport, style: Style): Report {
       cell: humanizeBytes(report.totalSize),
     },
   ];
-  if (!isOld) entry.push({ json: 'version', field: 'Version', column: 'version', value: report.version });
+  if (!countsAllRecords)
+    entry.push({ json: 'version', field: 'Version', column: 'version', value: report.version });
   return { entries: [entry] };
 }

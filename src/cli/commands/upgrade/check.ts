@@ -1,6 +1,7 @@
 /** The `upgrade check` command. */
 import { countsAsDamage } from '../../../check/outcome.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
+import { SUPPORTED_VERSIONS } from '../../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
@@ -12,7 +13,7 @@ import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { upgradeEntry, upgradeText } from './check-printer.ts';
 
 const FLAGS = {
-  to: { kind: 'choice', words: ['3.5', '3.6', '3.7'], text: 'Check against this etcd version' },
+  to: { kind: 'choice', words: SUPPORTED_VERSIONS, text: 'Check against this etcd version' },
   'wal-dir': SHARED_FLAGS['wal-dir'],
   'config-file': { kind: 'text', text: 'Also check this server configuration file' },
   'quota-backend-bytes': {

@@ -4,7 +4,7 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { restoreCommand } from '../../../check/advice.ts';
 import type { InputPaths } from '../../../member/paths.ts';
 import type { ObstacleKind } from '../../../member/upgrade.ts';
-import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../../../store/versions.ts';
 import { rebuildSteps } from '../../cluster-rebuild.ts';
 import { pathBetween } from './order.ts';
 
@@ -21,12 +21,12 @@ export interface Situation {
 
 /** Returns the remedies for an obstacle, one per line. */
 export function adviceOn(kind: ObstacleKind, situation: Situation): string {
-  const { path, to, input } = situation;
+  const { path, from, to, input } = situation;
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
   if (input.memberDir === undefined) return `${restoreCommand(path)} --target-version ${to}`;
   if (kind === 'start') return `etcdkit snapshot verify ${pathArgument(path)}`;
-  const isMigratable = situation.from !== '3.4' && kind !== 'learners';
+  const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
   // A fix for 3.6 corrects the member rows for later versions too.
   const versions: Version[] = kind === 'membership' ? [to, '3.6'] : [to];
@@ -39,12 +39,10 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
     );
   // etcd 3.6 crashes when it removes a member that is not in its v2 store. It replays the removal at every start, so
   // the crash repeats.
-  if (kind === 'membership' && !isBefore36(situation))
+  if (kind === 'membership' && !TRAITS[from].usesV2Store)
     ways.push('do not run etcdctl member remove: it can crash every 3.6 member permanently');
   return ways.filter((way) => way !== undefined).join('\n');
 }
-
-const isBefore36 = ({ from }: Situation): boolean => compareVersions(from, '3.6') < 0;
 
 function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefined {
   const { from, to } = situation;
@@ -58,13 +56,13 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
       return 'while the cluster runs: etcdctl downgrade cancel';
     case 'v2-request':
     case 'non-utf8-entry':
-      return `start etcd ${isBefore36(situation) ? '3.6' : from} with --snapshot-count=1, write a key, then start it as before`;
+      return `start etcd ${TRAITS[from].usesV2Store ? '3.6' : from} with --snapshot-count=1, write a key, then start it as before`;
     case 'v2-content':
       return 'save what is needed with an etcdctl of 3.5 and delete it, then start etcd 3.5 with --snapshot-count=1 and write a key';
     case 'learners':
       return `promote them (etcdctl member promote), or start etcd ${to} with a higher --max-learners`;
     case 'membership':
-      return isBefore36(situation)
+      return TRAITS[from].usesV2Store
         ? 'start etcd 3.5.32 or later on every member: it corrects them'
         : undefined;
     default:

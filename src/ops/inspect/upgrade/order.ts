@@ -3,10 +3,31 @@
  * minor versions. The rules were tested on three-member clusters.
  */
 import type { Finding } from '../../../errors.ts';
-import { compareVersions, type Version, VERSIONS } from '../../../store/schema/buckets.ts';
+import { compareVersions, type Version, VERSIONS } from '../../../store/versions.ts';
 
-/** Minimum patch release that etcd's upgrade guides require on every member before an upgrade to each version. */
-const PATCH_BEFORE: Partial<Record<Version, string>> = { '3.6': '3.5.32', '3.7': '3.6.11' };
+interface UpgradeRules {
+  /** Minimum patch release that etcd's upgrade guide requires on every member before the upgrade. */
+  patchBefore: string | undefined;
+  /** Failure of a cluster that skips a version, by the version that it comes from. */
+  clashes: Partial<Record<Version, string>>;
+}
+
+const publishClash = (to: Version): string =>
+  `3.4 members crash when the first ${to} member publishes its name (panic: not implemented)`;
+
+/** Rules for an upgrade to each version. */
+const UPGRADE_RULES: Record<Version, UpgradeRules> = {
+  '3.4': { patchBefore: undefined, clashes: {} },
+  '3.5': { patchBefore: undefined, clashes: {} },
+  '3.6': { patchBefore: '3.5.32', clashes: { '3.4': publishClash('3.6') } },
+  '3.7': {
+    patchBefore: '3.6.11',
+    clashes: {
+      '3.4': publishClash('3.7'),
+      '3.5': 'a 3.7 member crashes when a 3.5 member restarts, because it cannot read v2 requests',
+    },
+  },
+};
 
 /** Returns the versions from `from` to `to`, inclusive. */
 export function pathBetween(from: Version, to: Version): Version[] {
@@ -24,7 +45,7 @@ export function judgeOrder(
   const findings: Finding[] = [];
   const isUpgrade = compareVersions(from, to) < 0;
   if (path.length > 2) {
-    const clash = isUpgrade && memberCount > 1 ? clashOf(from, to) : undefined;
+    const clash = memberCount > 1 ? UPGRADE_RULES[to].clashes[from] : undefined;
     const way = `etcd must move one minor version at a time: ${path.join(' → ')}`;
     findings.push({
       code: 'upgrade.order',
@@ -35,7 +56,7 @@ export function judgeOrder(
     });
   }
   const next = isUpgrade ? path[1]! : undefined;
-  const patch = next && PATCH_BEFORE[next];
+  const patch = next && UPGRADE_RULES[next].patchBefore;
   if (patch !== undefined) {
     findings.push({
       code: 'upgrade.patch',
@@ -45,11 +66,4 @@ export function judgeOrder(
     });
   }
   return findings;
-}
-
-/** Describes how a cluster fails if an upgrade skips a version. */
-function clashOf(from: Version, to: Version): string {
-  return from === '3.4'
-    ? `3.4 members crash when the first ${to} member publishes its name (panic: not implemented)`
-    : `a ${to} member crashes when a ${from} member restarts, because it cannot read v2 requests`;
 }

@@ -6,9 +6,8 @@ import { type Finding, ToolError } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_NAMES } from '../../../format/proto/rpcpb.ts';
 import { clusterOf } from '../../../member/membership.ts';
-import type { Version } from '../../../store/schema/buckets.ts';
-import { compareMinor, isBeforeStorageVersion, parseVersion } from '../../../store/schema/migrate.ts';
 import type { Downgrade } from '../../../store/schema/state.ts';
+import { compareMinor, parseVersion, traitsOf, type Version } from '../../../store/versions.ts';
 import type { UpgradeInput } from './input.ts';
 
 interface Goal {
@@ -54,7 +53,7 @@ function judgeDowngrade(input: UpgradeInput, to: Version): Finding[] {
   const downgrade = newestDowngrade(input);
   const target = downgrade?.isEnabled ? parseVersion(downgrade.targetVersion) : undefined;
   const goal = parseVersion(to)!;
-  if (!target || isBeforeStorageVersion(goal) || compareMinor(target, goal) >= 0) return [];
+  if (!target || !traitsOf(goal).hasStorageVersion || compareMinor(target, goal) >= 0) return [];
   return [
     {
       code: 'upgrade.downgrade',

@@ -17,7 +17,7 @@ import type { Fix } from '../../../member/upgrade-fix.ts';
 import { assertUnchanged, openDatabase } from '../../../store/database.ts';
 import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../../store/new-file.ts';
 import { BOLT_DRY_RUN, boltSource, type Edits, rewrite } from '../../../store/rewrite.ts';
-import { compareMinor, isBeforeStorageVersion, type MinorVersion } from '../../../store/schema/migrate.ts';
+import { type MinorVersion, traitsOf } from '../../../store/versions.ts';
 import { replacementOptions } from '../rewrite/replacement.ts';
 
 const SNAP_MODE = 0o644;
@@ -56,10 +56,10 @@ export function stageSnap(
   target: MinorVersion,
 ): StagedFile {
   const { store, point, voters, learners } = fix;
-  const style = isBeforeStorageVersion(target) ? 'live' : 'rebuilt';
+  const style = traitsOf(target).usesV2Store ? 'live' : 'rebuilt';
   const bytes = encodeSnapFile(
     { data: encodeV2Store(store, { style }), metadata: { ...point, confState: { voters, learners } } },
-    { zeros: zerosOf(target) },
+    { zeros: traitsOf(target).zeros },
   );
   const path = join(snapDir, formatSnapName(point));
   const { mode } = existsSync(path) ? fileAttributesOf(path) : { mode: SNAP_MODE };
@@ -95,7 +95,7 @@ export async function stageSegment(
 ): Promise<StagedFile> {
   const { segments } = log;
   const end = log.reader.end!;
-  const zeros = zerosOf(target);
+  const { zeros } = traitsOf(target);
   const last = segments.at(-1)!;
   using source = openFile(last.path);
   let staged: StagedFile | undefined;
@@ -127,9 +127,4 @@ export async function stageSegment(
     staged?.discard();
     throw error;
   }
-}
-
-/** Returns how the target version encodes zero fields. The protobuf library of 3.7 omits them. */
-function zerosOf(target: MinorVersion): 'write' | 'omit' {
-  return compareMinor(target, { major: 3, minor: 7 }) < 0 ? 'write' : 'omit';
 }

@@ -7,18 +7,16 @@ import type { MemberState } from '../../../member/member-state.ts';
 import { afterFix, type Fix, planFix } from '../../../member/upgrade-fix.ts';
 import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../../member/upgrade.ts';
 import type { Edits } from '../../../store/rewrite.ts';
+import { editsOf, mergeEdits, planMigration, storageVersionEdits } from '../../../store/schema/migrate.ts';
 import {
   compareMinor,
-  editsOf,
   formatFull,
   formatMinor,
-  isBeforeStorageVersion,
-  mergeEdits,
   type MinorVersion,
   parseVersion,
-  planMigration,
-  storageVersionEdits,
-} from '../../../store/schema/migrate.ts';
+  SUPPORTED_VERSIONS,
+  traitsOf,
+} from '../../../store/versions.ts';
 import { rebuildSteps } from '../../cluster-rebuild.ts';
 
 /** The changes that a migration will make. */
@@ -48,7 +46,7 @@ export interface PlanOptions {
 }
 
 const FIX_FLAG = '--fix-cluster-version';
-const OLDEST: MinorVersion = { major: 3, minor: 5 };
+const OLDEST = parseVersion(SUPPORTED_VERSIONS[0]!)!;
 
 /** Parses a target version such as `3.6`. Throws `usage.arguments`. */
 export function parseTarget(text: string): MinorVersion {
@@ -64,7 +62,7 @@ export function parseTarget(text: string): MinorVersion {
   }
   const target = parseVersion(text)!;
   if (compareMinor(target, OLDEST) < 0)
-    throw bad(`target version "${formatMinor(target)}" not supported. Minimal "3.5"`);
+    throw bad(`target version "${formatMinor(target)}" not supported. Minimal "${formatMinor(OLDEST)}"`);
   return target;
 }
 
@@ -227,7 +225,7 @@ function notesOn({ schema }: MemberState, fix: Fix | undefined, target: MinorVer
   if (downgrade?.isEnabled && !fix) notes.push(`a downgrade to ${downgrade.targetVersion} is enabled`);
   const members = fix?.store.members ?? schema.members;
   const learnerCount = members.filter(({ isLearner }) => isLearner).length;
-  if (learnerCount > 1 && !isBeforeStorageVersion(target)) {
+  if (learnerCount > 1 && traitsOf(target).limitsLearners) {
     notes.push(
       `there are ${learnerCount} learners: etcd ${formatMinor(target)} needs --max-learners=${learnerCount}`,
     );

@@ -5,18 +5,11 @@ import { plannedConfState, type RestoredCluster } from '../../../member/cluster-
 import { encodeMark, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
 import type { Edits } from '../../../store/rewrite.ts';
-import { CLUSTER_VERSION, compareVersions, DOWNGRADE, type Version } from '../../../store/schema/buckets.ts';
-import {
-  compareMinor,
-  editsOf,
-  mergeEdits,
-  type MinorVersion,
-  parseVersion,
-  planMigration,
-  setRow,
-} from '../../../store/schema/migrate.ts';
+import { CLUSTER_VERSION, DOWNGRADE } from '../../../store/schema/buckets.ts';
+import { editsOf, mergeEdits, planMigration, setRow } from '../../../store/schema/migrate.ts';
 import { ORIGIN_KEY } from '../../../store/schema/origin.ts';
 import { encodeIndex } from '../../../store/schema/rows.ts';
+import { compareMinor, parseVersion, TRAITS, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
 
@@ -54,12 +47,8 @@ export function planEdits(
  * because the membership edits write those rows.
  */
 function schemaEdits(from: Version, to: Version): Edits {
-  const [first, last] = [atLeast35(from), atLeast35(to)];
-  return editsOf(planMigration(first, last));
-}
-
-function atLeast35(version: Version): MinorVersion {
-  return parseVersion(compareVersions(version, '3.5') < 0 ? '3.5' : version)!;
+  const [first, last] = [TRAITS[from].supportedAs, TRAITS[to].supportedAs];
+  return editsOf(planMigration(parseVersion(first)!, parseVersion(last)!));
 }
 
 function membershipEdits({ members }: RestoredCluster, target: Version): Edits {
@@ -72,10 +61,10 @@ function membershipEdits({ members }: RestoredCluster, target: Version): Edits {
   ]);
   setRow(edits, 'meta', 'consistent_index', encodeIndex(members.length));
   setRow(edits, 'meta', ORIGIN_KEY, undefined);
-  const isKnown = target !== '3.4';
-  setRow(edits, 'meta', 'term', isKnown ? encodeIndex(RESTORE_TERM) : undefined);
+  const { storesTerm } = TRAITS[target];
+  setRow(edits, 'meta', 'term', storesTerm ? encodeIndex(RESTORE_TERM) : undefined);
   // Store the voters of the new cluster. etcdutl leaves the voters of the old cluster in `confState`.
-  setRow(edits, 'meta', 'confState', isKnown ? encodeConfState(plannedConfState(members)) : undefined);
+  setRow(edits, 'meta', 'confState', storesTerm ? encodeConfState(plannedConfState(members)) : undefined);
   return edits;
 }
 

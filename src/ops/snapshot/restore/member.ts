@@ -14,9 +14,9 @@ import { formatSegmentName } from '../../../format/wal/name.ts';
 import { listSegments, WalReader } from '../../../format/wal/reader.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
 import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
-import { snapBytes, snapPath, v2StoreBytes, zerosOf } from '../../../member/snap-file.ts';
+import { snapBytes, snapPath, v2StoreBytes } from '../../../member/snap-file.ts';
 import { readBackMismatch } from '../../../store/new-file.ts';
-import type { Version } from '../../../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../../../store/versions.ts';
 import { RESTORE_TERM } from './edits.ts';
 
 const SNAP_MODE = 0o666;
@@ -43,7 +43,7 @@ function writeSnap(disk: Disk, { cluster, target, snapDir }: RestoredFiles): voi
   const { members } = cluster;
   const place = { term: RESTORE_TERM, index: members.length };
   const data = v2StoreBytes({ members, removedMembers: [] }, target);
-  const bytes = snapBytes({ ...place, confState: plannedConfState(members), data }, zerosOf(target));
+  const bytes = snapBytes({ ...place, confState: plannedConfState(members), data }, TRAITS[target].zeros);
   const fd = disk.create(snapPath(snapDir, place), SNAP_MODE);
   try {
     disk.write(fd, bytes, 0);
@@ -56,7 +56,7 @@ function writeSnap(disk: Disk, { cluster, target, snapDir }: RestoredFiles): voi
 /** Writes the first WAL segment and returns the number of bytes written. The rest of the file is sparse. */
 function writeSegment(disk: Disk, { cluster, member, target, walDir }: RestoredFiles): number {
   const { members } = cluster;
-  const zeros = zerosOf(target);
+  const { zeros } = TRAITS[target];
   const path = join(walDir, formatSegmentName({ sequence: 0, index: 0 }));
   const writer = SegmentWriter.create(disk, path, { mode: SEGMENT_MODE, zeros });
   try {
@@ -69,7 +69,7 @@ function writeSegment(disk: Disk, { cluster, member, target, walDir }: RestoredF
     }
     const vote = members.find((one) => !one.isLearner)!.id;
     writer.state({ term: RESTORE_TERM, vote, commit: members.length });
-    const confState = target === '3.4' ? {} : { confState: plannedConfState(members) };
+    const confState = TRAITS[target].storesTerm ? { confState: plannedConfState(members) } : {};
     writer.snapshot({ index: members.length, term: RESTORE_TERM, ...confState });
   } catch (error) {
     writer.abandon();

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
-import { compareVersions, type Version } from '../../../store/schema/buckets.ts';
+import { TRAITS, type Version } from '../../../store/versions.ts';
 
 export interface RestoredMember {
   id: bigint;
@@ -58,7 +58,7 @@ export function neededFlags(data: Data): Array<{ flag: string; value: string; re
     });
   }
   const learnerCount = members.filter(({ isLearner }) => isLearner).length;
-  if (learnerCount > 1 && compareVersions(targetVersion, '3.6') >= 0)
+  if (learnerCount > 1 && TRAITS[targetVersion].limitsLearners)
     flags.push({ flag: 'max-learners', value: String(learnerCount), reason: 'its default is one learner' });
   return flags;
 }

@@ -3,9 +3,8 @@ import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { DEFAULT_PEER_URLS } from '../../../member/cluster-plan.ts';
 import { nonUtf8Name } from '../../../member/upgrade.ts';
-import type { Version } from '../../../store/schema/buckets.ts';
-import { parseVersion } from '../../../store/schema/migrate.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
+import { parseVersion, type Version } from '../../../store/versions.ts';
 import { type Bump, BUMP_MARGIN } from './bump.ts';
 import type { OldMembers } from './old-members.ts';
 

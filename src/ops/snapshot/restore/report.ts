@@ -1,9 +1,8 @@
 /** The report of a restore or of its dry run. */
 import { ALARM_NAMES, type AlarmMember } from '../../../format/proto/rpcpb.ts';
-import { type Version } from '../../../store/schema/buckets.ts';
-import { compareMinor, parseVersion } from '../../../store/schema/migrate.ts';
 import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
+import { compareMinor, parseVersion, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { neededFlags, type NextStep, nextStepsOf, type RestoredMember } from './next-steps.ts';

@@ -7,9 +7,9 @@ import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../for
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Database } from '../../../store/database.ts';
 import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
-import type { Version } from '../../../store/schema/buckets.ts';
 import { readSmallRows, type Row } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
+import type { Version } from '../../../store/versions.ts';
 
 /** Properties of a backup that are needed before it is copied. */
 export interface SnapshotFacts {

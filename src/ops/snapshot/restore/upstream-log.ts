@@ -2,7 +2,7 @@
 import { formatId } from '../../../format/ids.ts';
 import type { Context } from '../../../input/context.ts';
 import type { RestoredCluster } from '../../../member/cluster-plan.ts';
-import type { Version } from '../../../store/schema/buckets.ts';
+import type { Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
 import { type MemberTarget, snapDirOf, walDirOf } from './target.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { judgeOrder, pathBetween } from '../../../../src/ops/inspect/upgrade/order.ts';
-import type { Version } from '../../../../src/store/schema/buckets.ts';
+import type { Version } from '../../../../src/store/versions.ts';
 
 const judge = (from: Version, to: Version, memberCount: number): string[] =>
   judgeOrder({ from, to, memberCount }, (next) => `ask ${next}`).map(

@@ -9,8 +9,8 @@ import { plainContext } from '../../../../src/input/context.ts';
 import { readDatabaseSchema } from '../../../../src/member/schema-reader.ts';
 import { checkUpgrade } from '../../../../src/ops/inspect/upgrade/check.ts';
 import { parseTarget } from '../../../../src/ops/maintenance/migrate/plan.ts';
-import type { Version } from '../../../../src/store/schema/buckets.ts';
 import { encodeIndex } from '../../../../src/store/schema/rows.ts';
+import type { Version } from '../../../../src/store/versions.ts';
 import { unpacked } from '../../../support/fixtures.ts';
 import { appendTo, copyFixture, copyMember, editRows, endOf, treeOf } from '../../../support/member-copy.ts';
 import {
