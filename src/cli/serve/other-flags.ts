@@ -5,16 +5,16 @@
 import { alias, gate, idle, refused } from './flag-row.ts';
 
 const NO_PEERS = 'a single member has no peers, so no peer port is opened';
-const NO_ELECTION = 'one member elects itself at once';
+const NO_ELECTION = 'a single member becomes the leader without an election timeout';
 const NO_COMPARISON = 'there is no other member to compare hashes with';
-const NO_DISCOVERY_USE = 'this member is not found by discovery';
+const NO_DISCOVERY_USE = 'this server does not use discovery';
 const NO_PROXY = 'this server is not a proxy';
 const NO_V2 = 'there is no v2 store; the emulated version determines the v2 data in raft snapshots';
 const OWN_SLICES = 'compaction runs between requests, in batches that adapt to the load';
 
 const NO_DISCOVERY = 'this server runs a single member without discovery; use --initial-cluster';
 const NO_TRACING = 'this server sends no traces';
-const NO_ROTATION = 'this server does not rotate its log; logrotate with copytruncate does';
+const NO_ROTATION = 'this server does not rotate its log; use logrotate with copytruncate';
 
 export const OTHER_FLAGS = {
   'raft-read-timeout': idle('duration', NO_PEERS),
@@ -34,14 +34,17 @@ export const OTHER_FLAGS = {
   'max-learners': idle('integer', 'members cannot be added, so there are no learners'),
   'pre-vote': idle('boolean', NO_ELECTION),
   'initial-election-tick-advance': idle('boolean', NO_ELECTION),
-  'snapshot-catchup-entries': idle('integer', 'there is no other member that has to catch up'),
+  'snapshot-catchup-entries': idle('integer', 'a single member has no followers'),
   'corrupt-check-time': idle('duration', NO_COMPARISON),
   'compact-hash-check-time': idle('duration', NO_COMPARISON),
-  'downgrade-check-time': idle('duration', 'there is no other member whose version could differ'),
+  'downgrade-check-time': idle('duration', 'there is no other member to compare versions with'),
   'v2-deprecation': idle('text', NO_V2),
   'compaction-batch-limit': idle('integer', OWN_SLICES),
   'compaction-sleep-interval': idle('duration', OWN_SLICES),
-  'backend-bbolt-freelist-type': idle('text', 'it affects only the in-memory freelist of etcd, not the file'),
+  'backend-bbolt-freelist-type': idle(
+    'text',
+    'the type affects only the in-memory freelist of etcd, not the file',
+  ),
   'socket-reuse-address': idle('boolean', 'listeners always use SO_REUSEADDR'),
   'discovery-fallback': idle('text', NO_DISCOVERY_USE),
   'discovery-dial-timeout': idle('duration', NO_DISCOVERY_USE),
@@ -64,12 +67,12 @@ export const OTHER_FLAGS = {
   'enable-pprof': refused('boolean', 'Node has no Go runtime profiles; use node --cpu-prof'),
   'enable-log-rotation': refused('boolean', NO_ROTATION),
   'enable-distributed-tracing': refused('boolean', NO_TRACING),
-  'memory-mlock': refused('boolean', 'Node cannot keep its memory from being swapped out'),
+  'memory-mlock': refused('boolean', 'Node cannot lock its memory'),
   'socket-reuse-port': refused('boolean', 'SO_REUSEPORT is not supported'),
-  'unsafe-no-fsync': refused('boolean', 'this server never answers a write before it is on the disk'),
+  'unsafe-no-fsync': refused('boolean', 'this server always syncs a write before it responds'),
   'bootstrap-defrag-threshold-megabytes': refused(
     'integer',
-    'this server does not defragment when it starts; run etcdkit defrag before it',
+    'this server does not defragment at startup; run etcdkit defrag first',
   ),
   discovery: refused('text', NO_DISCOVERY),
   'discovery-endpoints': refused('list', NO_DISCOVERY),

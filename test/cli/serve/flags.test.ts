@@ -42,50 +42,70 @@ const cell = (text: string): string => text.replaceAll('|', String.raw`\|`);
 
 /** Returns the contents of `docs/serve-flags.md`. */
 function page(): string {
-  const rows = (kind: string, columns: (name: ServeFlag) => string[]): string =>
-    SERVE_FLAG_NAMES.filter((name) => SERVE_FLAGS[name].treatment.kind === kind)
+  const rows = (
+    kind: string,
+    columns: (name: ServeFlag) => string[],
+    isListed = (_: ServeFlag) => true,
+  ): string =>
+    SERVE_FLAG_NAMES.filter((name) => SERVE_FLAGS[name].treatment.kind === kind && isListed(name))
       .map((name) => `| ${columns(name).map(cell).join(' | ')} |`)
       .join('\n');
+  const described = (name: ServeFlag): string[] => {
+    const { default: value, text } = SERVE_FLAGS[name];
+    return [`\`--${name}\``, value === undefined ? '' : `\`${value}\``, text];
+  };
   const reason = (name: ServeFlag): string[] => [`\`--${name}\``, SERVE_FLAGS[name].text];
+  const table = (isListed: (name: ServeFlag) => boolean): string =>
+    `| flag | default | description |\n|---|---|---|\n${rows('used', described, isListed)}`;
   return `# Flags of \`etcdkit serve\`
 
-The flags and their defaults are those of etcd. Each flag can also be set by an environment variable
-(\`ETCD_MAX_WALS\` for \`--max-wals\`) or in the YAML file of \`--config-file\`. As in etcd, a configuration file replaces
-all other flags and variables.
+\`\`\`sh
+etcdkit serve --max-wals 10
+ETCD_MAX_WALS=10 etcdkit serve
+etcdkit serve --config-file etcd.yml    # contains max-wals: 10
+\`\`\`
 
-These flags exist only in etcdkit and are read only from the command line: ${OWN_FLAGS.map((name) => `\`--${name}\``).join(', ')}.
+The three commands are equivalent. \`serve\` has the flags and defaults of etcd. As in etcd, a configuration file
+replaces all other flags and environment variables.
+
+Each flag of etcd is [supported](#supported-flags), [ignored](#ignored-flags), [rejected](#rejected-flags) or
+[deprecated](#deprecated-flags).
+
+## Flags that only etcdkit has
+
+These flags are read only from the command line.
+
+${table((name) => OWN_FLAGS.includes(name))}
 
 ## Supported flags
 
-| flag | default | description |
-|---|---|---|
-${rows('used', (name) => {
-  const { default: value, text } = SERVE_FLAGS[name];
-  return [`\`--${name}\``, value === undefined ? '' : `\`${value}\``, text];
-})}
+${table((name) => !OWN_FLAGS.includes(name))}
 
-## Accepted without effect
+## Ignored flags
 
-These flags have no effect on a single member. The server logs a message when one is set.
+The server accepts these flags, but they have no effect. It logs a message if one is set.
 
 | flag | reason |
 |---|---|
 ${rows('idle', reason)}
 
-## Refused
+## Rejected flags
 
-These flags are rejected unless their value changes nothing, as in \`--enable-pprof=false\`. In a configuration file,
-\`enable-pprof: true\` only logs a warning, because etcd's sample file has it.
+The server does not start if one of these flags enables its feature. A value that disables the feature is accepted, as
+in \`--enable-pprof=false\`.
+
+In a configuration file, \`enable-pprof: true\` only logs a warning, because etcd's sample file contains that line.
 
 | flag | reason |
 |---|---|
 ${rows('refused', reason)}
 
-## Old names
+## Deprecated flags
 
-Each old name logs etcd's deprecation warning, also the few for which etcd 3.6 logs none. \`--max-snapshots\` and
-\`--v2-deprecation\` log one too, and \`--v2-deprecation=not-yet\` is rejected. With \`--emulate 3.5\` there are no such
-warnings, and \`not-yet\` is accepted.
+Each flag in this table logs a deprecation warning, even if etcd 3.6 logs none for it. \`--max-snapshots\` and
+\`--v2-deprecation\` also log a warning. \`--v2-deprecation=not-yet\` is rejected.
+
+With \`--emulate 3.5\`, the server logs no deprecation warnings and accepts \`not-yet\`.
 
 | flag | replacement |
 |---|---|
