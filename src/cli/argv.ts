@@ -1,6 +1,6 @@
 /**
- * Reads the command line as cobra and pflag do. Selects the command (unambiguous prefixes are accepted), collects its
- * operands, and rewrites every flag as `--name=value`. Checks syntax only; `flags.ts` validates the values.
+ * Reads the command line as cobra and pflag do. Selects the command (unambiguous prefixes are accepted) and collects
+ * operands and flags. Checks syntax only; `flags.ts` validates the values.
  */
 import { UsageError } from '../errors.ts';
 import type { Command } from './command.ts';
@@ -14,7 +14,7 @@ import {
   shortForms,
   verbOf,
 } from './commands.ts';
-import { type Flag, type Flags, flagText, invalidValue } from './flags.ts';
+import { type Flag, type Flags, flagText, type GivenFlag, invalidValue } from './flags.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
 import { similarNames } from './suggest.ts';
 
@@ -23,8 +23,8 @@ export interface CommandLine {
   command: Command | undefined;
   /** Recognized command words, with prefixes expanded. */
   path: readonly string[];
-  /** Flags as `--name=value`, in their original order. */
-  flags: readonly string[];
+  /** Flags in their original order. */
+  flags: readonly GivenFlag[];
   /** Last value of each flag, by name. */
   given: ReadonlyMap<string, string>;
   operands: readonly string[];
@@ -42,7 +42,7 @@ interface Parts {
   words: string[];
   /** Number of words before `--`, if the line has it. */
   dashAt?: number;
-  flags: { name: string; value: string }[];
+  flags: GivenFlag[];
   pendingFlag?: string;
   /** Syntax errors. A string is the name of an unknown flag, whose hint depends on the command. */
   problems: (UsageError | string)[];
@@ -101,7 +101,7 @@ function readWith(commands: readonly Command[], argv: readonly string[], program
   return {
     command,
     path: found.path,
-    flags: parts.flags.map(({ name, value }) => `${flagText(name)}=${value}`),
+    flags: parts.flags,
     given: new Map(parts.flags.map(({ name, value }) => [name, value])),
     operands: words.slice(found.isShortForm ? 1 : found.path.length),
     wantsHelp:

@@ -6,6 +6,7 @@ import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { isBackup, isMemberPart } from '../member/locate.ts';
 import type { CommandLine } from './argv.ts';
+import { flagText } from './flags.ts';
 
 /**
  * Returns an error that repeats the command line with the newest backup, if `error` rejected a directory of backups.
@@ -20,7 +21,8 @@ export function withNewestBackup(error: ToolError, { path, operands, flags }: Co
     const newest = backups.sort((a, b) => a.timeMs - b.timeMs).at(-1);
     if (newest === undefined) return error;
     const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
-    const command = ['etcdkit', ...path, pathArgument(newest.file), ...flags.map(argument)].join(' ');
+    const words = flags.map(({ name, value }) => argument(`${flagText(name)}=${value}`));
+    const command = ['etcdkit', ...path, pathArgument(newest.file), ...words].join(' ');
     return new ToolError(
       error.code,
       `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`,

@@ -56,8 +56,11 @@ type ValueOf<F extends Flag> =
 /** Validated and converted values of the flags `F`. */
 export type FlagValues<F extends Flags> = { -readonly [Name in keyof F]: ValueOf<F[Name]> };
 
-/** Unconverted values of the flags on the command line. */
-export type RawFlags = Partial<Record<string, string | boolean | readonly string[]>>;
+/** One occurrence of a flag, with its unconverted value. A boolean is `true` or `false`. */
+export interface GivenFlag {
+  name: string;
+  value: string;
+}
 
 /** Returns a flag as messages show it, such as `--write-out`. */
 export function flagText(name: string): string {
@@ -65,24 +68,21 @@ export function flagText(name: string): string {
 }
 
 /** Validates and converts the values of `flags`, and fills in defaults. Throws `usage` for an invalid value. */
-export function flagValues<F extends Flags>(flags: F, raw: RawFlags): FlagValues<F> {
+export function flagValues<F extends Flags>(flags: F, given: readonly GivenFlag[]): FlagValues<F> {
   const values: Record<string, unknown> = {};
   for (const [name, flag] of Object.entries(flags)) {
-    const given = raw[name];
+    const texts = given.filter((one) => one.name === name).map(({ value }) => value);
+    if (texts.length === 0 && flag.default !== undefined) texts.push(flag.default);
     // The last value of a repeated flag wins.
-    const last = typeof given === 'object' ? given.at(-1) : given;
-    if (flag.kind === 'boolean') values[name] = String(last ?? flag.default) === 'true';
-    else if (flag.kind === 'list') values[name] = readList(given ?? flag.default, flag);
-    else {
-      const text = last ?? flag.default;
-      values[name] = text === undefined ? undefined : readValue(name, flag, String(text));
-    }
+    const last = texts.at(-1);
+    if (flag.kind === 'boolean') values[name] = last === 'true';
+    else if (flag.kind === 'list') values[name] = readList(texts, flag);
+    else values[name] = last === undefined ? undefined : readValue(name, flag, last);
   }
   return values as FlagValues<F>;
 }
 
-function readList(given: RawFlags[string], { isVerbatim }: Flag): readonly string[] {
-  const texts = given === undefined ? [] : typeof given === 'object' ? given : [String(given)];
+function readList(texts: readonly string[], { isVerbatim }: Flag): readonly string[] {
   return isVerbatim ? texts : texts.flatMap((text) => (text === '' ? [] : text.split(',')));
 }
 

@@ -1,6 +1,6 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { ToolError, UsageError } from '../errors.ts';
-import { type CommandLine, hasDebugFlag, readCommandLine, readCompletionRequest } from './argv.ts';
+import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { Command, CommandCall, Invocation } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
 import { flagText, flagValues } from './flags.ts';
@@ -34,7 +34,7 @@ export async function run(invocation: Invocation): Promise<number> {
     return await runCommand(withOperandAsFlag(line), style, environment);
   } catch (thrown) {
     const error = line && !style.compat ? await withBackupHint(thrown, line) : thrown;
-    writeError(describeError(error, style, hasDebugFlag(line?.flags ?? [])));
+    writeError(describeError(error, style, line?.given.get('log-level') === 'debug'));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return codeOf(exitStatusOf(error), style, { command: line?.command, error });
@@ -59,7 +59,7 @@ function withOperandAsFlag(line: CommandLine): CommandLine {
   return {
     ...line,
     operands: [],
-    flags: [...line.flags, `${flagText(name)}=${value}`],
+    flags: [...line.flags, { name, value }],
     given: new Map([...line.given, [name, value]]),
   };
 }
@@ -79,7 +79,7 @@ async function runCommand(
     return exitCodeOf('good', style);
   }
 
-  const flags = await readFlags(command, line);
+  const flags: CommandCall['flags'] = flagValues({ ...GLOBAL_FLAGS, ...command.flags }, line.flags);
   checkOperands(command, line.operands, style);
   checkRequired(command, line);
   const call: CommandCall = {
@@ -128,14 +128,6 @@ async function openContext(
 ): ReturnType<CommandCall['context']> {
   const { makeContext } = await import('./context.ts');
   return makeContext({ flags, style, caller: command.name.replace(' ', '/') });
-}
-
-/** Returns the values of all flags of the command. Loads the parser only if the line has flags. */
-async function readFlags(command: Command, line: CommandLine): Promise<CommandCall['flags']> {
-  const flags = { ...GLOBAL_FLAGS, ...command.flags };
-  if (line.flags.length === 0) return flagValues(flags, {});
-  const { parseFlags } = await import('./parse.ts');
-  return flagValues(flags, parseFlags(line, flags));
 }
 
 function checkOperands(command: Command, operands: readonly string[], style: Style): void {

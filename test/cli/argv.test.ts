@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
+import { flagValues, type GivenFlag } from '../../src/cli/flags.ts';
 
 const read = async (...argv: string[]): Promise<string> => {
   const { command, flags, operands, problem, wantsHelp } = await readCommandLine(argv, 'etcdkit');
-  const parts = [command ? command.name : '-', `[${flags.join(' ')}]`, `[${operands.join(' ')}]`];
+  const words = flags.map(({ name, value }) => `--${name}=${value}`);
+  const parts = [command ? command.name : '-', `[${words.join(' ')}]`, `[${operands.join(' ')}]`];
   if (wantsHelp) parts.push('help');
   if (problem) parts.push(problem.message);
   return parts.join(' ');
@@ -126,4 +128,65 @@ describe('readCommandLine', () => {
     );
     assert.equal((await readCommandLine(['version'], 'etcdkit')).given.get('compat'), undefined);
   });
+});
+
+async function parse(...argv: string[]): Promise<readonly GivenFlag[]> {
+  return (await readCommandLine(argv, 'etcdkit')).flags;
+}
+
+test('passes values through unchanged', async () => {
+  for (const value of [
+    '5',
+    '',
+    '0x10',
+    '-1',
+    '--',
+    '"quoted"',
+    "'q'",
+    '"',
+    'a=b',
+    'two\nlines',
+    'true',
+    '1e3',
+    'ä b',
+  ]) {
+    assert.deepEqual(await parse('hashkv', `--rev=${value}`), [{ name: 'rev', value }]);
+  }
+});
+
+test('keeps both values of a repeated flag and omits absent flags', async () => {
+  assert.deepEqual(await parse('hashkv', '--rev=1', '--rev', '2'), [
+    { name: 'rev', value: '1' },
+    { name: 'rev', value: '2' },
+  ]);
+});
+
+test('keeps an empty value of a list in any position', async () => {
+  for (const values of [
+    ['', 'a'],
+    ['a', ''],
+    ['a', '', 'b'],
+  ])
+    assert.deepEqual(
+      await parse('edit', ...values.flatMap((value) => ['--delete', value])),
+      values.map((value) => ({ name: 'delete', value })),
+    );
+});
+
+test('takes the last boolean and joins lists', async () => {
+  const raw = await parse(
+    'snap',
+    'verify',
+    'x',
+    '--quick',
+    '--layers',
+    'file,pages',
+    '--layers=log',
+    '--quick=F',
+  );
+  const values = flagValues(
+    { quick: { kind: 'boolean', text: '' }, layers: { kind: 'list', text: '' } },
+    raw,
+  );
+  assert.deepEqual(values, { quick: false, layers: ['file', 'pages', 'log'] });
 });

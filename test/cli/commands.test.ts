@@ -65,7 +65,7 @@ test('a flag has the same syntax in every command, and a letter belongs to one f
 });
 
 test('every default is a valid value', () => {
-  for (const flags of tables) assert.doesNotThrow(() => flagValues(flags, {}));
+  for (const flags of tables) assert.doesNotThrow(() => flagValues(flags, []));
 });
 
 test('messages name only flags that exist', () => {

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { flagText, flagValues, type RawFlags } from '../../src/cli/flags.ts';
+import { flagText, flagValues } from '../../src/cli/flags.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/cli/shared-flags.ts';
 import { UsageError } from '../../src/errors.ts';
 
 const FLAGS = { ...GLOBAL_FLAGS, rev: SHARED_FLAGS.rev };
 type FlagName = keyof typeof FLAGS;
 
-const valueOf = (name: FlagName, text: string): unknown => flagValues(FLAGS, { [name]: text })[name];
+const valueOf = (name: FlagName, text: string): unknown => flagValues(FLAGS, [{ name, value: text }])[name];
 
 test('fills in defaults', () => {
-  assert.deepEqual(flagValues(FLAGS, {}), {
+  assert.deepEqual(flagValues(FLAGS, []), {
     'write-out': 'simple',
     timeout: 10_000,
     'log-level': undefined,
@@ -72,8 +72,8 @@ test('names the flag of an invalid value, natively and as pflag does', () => {
 });
 
 test('uses the last value of a repeated flag', () => {
-  const raw: RawFlags = { rev: ['1', '2'] };
-  assert.equal(flagValues(FLAGS, raw).rev, 2);
+  const given = ['1', '2'].map((value) => ({ name: 'rev', value }));
+  assert.equal(flagValues(FLAGS, given).rev, 2);
 });
 
 test('formats a flag with two dashes', () => {

@@ -71,12 +71,10 @@ export function readCtlArguments<F extends Flags>(
   const { words, dashAt, flags, problems } = splitArguments(argv, [accepted]);
   const problem = syntaxError(problems, accepted, ['etcdkit ctl', ...words.slice(0, wordCount)]);
   if (problem) throw problem;
-  const raw: Record<string, string[]> = {};
-  for (const { name, value } of flags) (raw[name] ??= []).push(value);
   return {
     operands: words.slice(wordCount),
     dashAt: dashAt === undefined ? undefined : dashAt - wordCount,
-    flags: flagValues(accepted, raw),
+    flags: flagValues(accepted, flags),
     given: new Map(flags.map(({ name, value }) => [name, value])),
   };
 }

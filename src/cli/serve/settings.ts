@@ -84,9 +84,9 @@ export class Settings {
 }
 
 function convert(name: ServeFlag, setting: Setting | undefined): unknown {
-  const raw = setting === undefined ? {} : { [name]: setting.text };
+  const given = setting === undefined ? [] : [{ name, value: setting.text }];
   try {
-    return flagValues({ [name]: SERVE_FLAGS[name] }, raw)[name];
+    return flagValues({ [name]: SERVE_FLAGS[name] }, given)[name];
   } catch (error) {
     if (!(error instanceof UsageError) || setting === undefined) throw error;
     throw new UsageError('usage', error.message.replace(flagText(name), setting.origin), { cause: error });

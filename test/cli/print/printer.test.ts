@@ -32,7 +32,7 @@ test('rejects unknown formats', () => {
   const choose = (format: string, compat?: '3.6') => () =>
     choosePrinter({
       style: styleOf(compat),
-      flags: flagValues(GLOBAL_FLAGS, { 'write-out': format }),
+      flags: flagValues(GLOBAL_FLAGS, [{ name: 'write-out', value: format }]),
       environment: {},
     });
   assert.throws(
