@@ -45,7 +45,7 @@ function page(): string {
   const rows = (
     kind: string,
     columns: (name: ServeFlag) => string[],
-    isListed = (_: ServeFlag) => true,
+    isListed: (name: ServeFlag) => boolean = () => true,
   ): string =>
     SERVE_FLAG_NAMES.filter((name) => SERVE_FLAGS[name].treatment.kind === kind && isListed(name))
       .map((name) => `| ${columns(name).map(cell).join(' | ')} |`)
