@@ -11,7 +11,7 @@ import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
-import { decodeManifest, encodeManifest, MANIFEST_NAME } from '../../src/ops/bundle/manifest.ts';
+import { decodeManifest, encodeManifest, MANIFEST_NAME } from '../../src/input/manifest.ts';
 import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { unpackSparsely } from '../check/directories.ts';
 import { SOUND_INPUTS } from '../check/sound-inputs.ts';

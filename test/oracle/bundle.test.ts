@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { plainContext } from '../../src/input/context.ts';
-import { decodeManifest, type Manifest } from '../../src/ops/bundle/manifest.ts';
+import { decodeManifest, type Manifest } from '../../src/input/manifest.ts';
 import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';

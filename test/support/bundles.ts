@@ -6,7 +6,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { writeArchive } from '../../src/format/archive/writer.ts';
-import { MANIFEST_NAME } from '../../src/ops/bundle/manifest.ts';
+import { MANIFEST_NAME } from '../../src/input/manifest.ts';
 
 export interface Entry {
   name: string;

@@ -28,7 +28,7 @@ import {
   type BundlePart,
   DAMAGE_MAX,
   type Manifest,
-} from './manifest.ts';
+} from '../../input/manifest.ts';
 
 export interface ManifestOptions {
   path: string;

@@ -34,8 +34,8 @@ import {
 } from './build-manifest.ts';
 import { deliver, type Destination } from './delivery.ts';
 import { errorWithGivenNames } from './given-names.ts';
-import { linkLooseFiles } from './loose-files.ts';
-import { encodeManifest, type Manifest, MANIFEST_NAME } from './manifest.ts';
+import { linkLooseFiles } from '../../input/loose-files.ts';
+import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
 import { assertReadsBack, type ExpectedPart } from './read-back.ts';
 import { copyRunningMember, fetchDatabase } from './running-member.ts';
 

@@ -5,7 +5,7 @@ import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { CorruptError } from '../../errors.ts';
 import type { Write } from '../../format/archive/writer.ts';
 import type { Context } from '../../input/context.ts';
-import { CommandInput } from './command.ts';
+import { CommandInput } from '../../bytes/work/shell-command.ts';
 
 const BUNDLE_MODE = 0o600;
 

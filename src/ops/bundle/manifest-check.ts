@@ -2,7 +2,7 @@
 import type { Facts } from '../../check/report.ts';
 import { type FindingSink, findingOf, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { decodeManifest, type Manifest, MANIFEST_NAME } from './manifest.ts';
+import { decodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
 import type { UnpackedBundle } from './unpacked-bundle.ts';
 
 const HINT = 'fetch the bundle again from its source';

@@ -4,7 +4,7 @@ import { containerOfStart } from '../../format/archive/container.ts';
 import { kindOfPath } from '../../format/datadir.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { isDatabase, isLevelFile } from '../../input/file-type.ts';
-import { MANIFEST_NAME } from './manifest.ts';
+import { MANIFEST_NAME } from '../../input/manifest.ts';
 
 /**
  * Role of a file in an archive. `log` is a WAL segment or a raft snapshot. `packed` is a nested archive, and `level` is

@@ -17,7 +17,7 @@ import { CHANGED, retryIfChanged } from '../../member/changing-files.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { receiveBackup } from '../snapshot/fetch.ts';
-import type { BundleCut } from './manifest.ts';
+import type { BundleCut } from '../../input/manifest.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;

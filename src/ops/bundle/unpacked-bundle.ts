@@ -7,7 +7,7 @@ import { CorruptError } from '../../errors.ts';
 import type { Part } from '../../format/archive/reader.ts';
 import { HEAD_SIZE } from '../../input/file-type.ts';
 import { PartFiles } from '../../input/part-files.ts';
-import { MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
+import { MANIFEST_NAME, MANIFEST_SIZE_MAX } from '../../input/manifest.ts';
 import { type PartRole, roleOf } from './part-role.ts';
 
 export interface UnpackedPart {

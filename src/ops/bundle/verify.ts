@@ -28,10 +28,10 @@ import { recognise } from '../../member/paths.ts';
 import { type Database, emptyFile, openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import { withRecoverCommand } from '../verdict.ts';
-import { commandOutput } from './command.ts';
+import { commandOutput } from '../../bytes/work/shell-command.ts';
 import { findingWithGivenNames, type GivenNames, withGivenNames } from './given-names.ts';
 import { checkFacts, checkParts, readManifest } from './manifest-check.ts';
-import type { Manifest } from './manifest.ts';
+import type { Manifest } from '../../input/manifest.ts';
 import { isMemberDatabase } from './part-role.ts';
 import { UnpackedBundle, type UnpackedPart } from './unpacked-bundle.ts';
 

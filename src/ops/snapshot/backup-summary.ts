@@ -6,7 +6,7 @@ import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { archiveOf } from '../../input/archive.ts';
 import { databaseOf } from '../../member/locate.ts';
-import type { SkippedFile } from './backup-list.ts';
+import type { SkippedFile } from '../../input/backup-list.ts';
 
 /**
  * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,

@@ -3,7 +3,7 @@ import { stageFile } from '../../bytes/disk/staging.ts';
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { assertOutside } from '../output-path.ts';
-import { listBackups } from './backup-list.ts';
+import { listBackups } from '../../input/backup-list.ts';
 
 /** The node exporter runs as another user. */
 const MODE = 0o644;

@@ -2,7 +2,7 @@
 import type { VerifyReport } from '../../check/report.ts';
 import { ToolError } from '../../errors.ts';
 import { type LayerFindingSink, unreadableReport } from '../verdict.ts';
-import { type BackupList, isRemoved, listBackups, type SkippedFile } from './backup-list.ts';
+import { type BackupList, isRemoved, listBackups, type SkippedFile } from '../../input/backup-list.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
 
 interface ListedInput {

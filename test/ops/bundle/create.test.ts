@@ -27,7 +27,7 @@ import { listSegments } from '../../../src/format/wal/reader.ts';
 import { type Context, plainContext } from '../../../src/input/context.ts';
 import { readLogFacts } from '../../../src/member/needed-files.ts';
 import { createBundle, type CreateOptions, type CreateReport } from '../../../src/ops/bundle/create.ts';
-import { decodeManifest, type Manifest } from '../../../src/ops/bundle/manifest.ts';
+import { decodeManifest, type Manifest } from '../../../src/input/manifest.ts';
 import { verifyBundle } from '../../../src/ops/bundle/verify.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { tarGz, untarGz } from '../../support/bundles.ts';

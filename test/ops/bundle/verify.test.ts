@@ -9,12 +9,7 @@ import type { Layer } from '../../../src/check/report.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { createBundle } from '../../../src/ops/bundle/create.ts';
-import {
-  decodeManifest,
-  encodeManifest,
-  type Manifest,
-  MANIFEST_NAME,
-} from '../../../src/ops/bundle/manifest.ts';
+import { decodeManifest, encodeManifest, type Manifest, MANIFEST_NAME } from '../../../src/input/manifest.ts';
 import { verifyBundle } from '../../../src/ops/bundle/verify.ts';
 import { tarOf } from '../../support/archives.ts';
 import { type Entry, saying, tarGz, untarGz } from '../../support/bundles.ts';

@@ -2,7 +2,7 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { CreateReport } from '../../../ops/bundle/create.ts';
-import type { Manifest } from '../../../ops/bundle/manifest.ts';
+import type { Manifest } from '../../../input/manifest.ts';
 import type { ReportEntry } from '../../print/report.ts';
 
 const LABEL_WIDTH = 11;

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { listBackups } from '../../../src/ops/snapshot/backup-list.ts';
-import { plantMember } from '../../check/directories.ts';
-import { fixture } from '../../support/fixtures.ts';
-import { scratch } from '../../support/scratch.ts';
+import { listBackups } from '../../src/input/backup-list.ts';
+import { plantMember } from '../check/directories.ts';
+import { fixture } from '../support/fixtures.ts';
+import { scratch } from '../support/scratch.ts';
 
 test('skips files by name, and keeps every other file whatever it contains', (t) => {
   const folder = scratch(t);

@@ -4,11 +4,11 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { entryAt, listNames } from '../../bytes/disk/directory.ts';
-import { ToolError } from '../../errors.ts';
-import { parseSegmentName } from '../../format/wal/name.ts';
-import { isLevelFile } from '../../input/file-type.ts';
-import { isMemberPart } from '../../member/locate.ts';
+import { entryAt, listNames } from '../bytes/disk/directory.ts';
+import { ToolError } from '../errors.ts';
+import { parseSegmentName } from '../format/wal/name.ts';
+import { isLevelFile } from './file-type.ts';
+import { isMemberPart } from '../member/locate.ts';
 
 export interface SkippedFile {
   path: string;

@@ -3,11 +3,11 @@
  * omitted, and a final SHA-256 detects any change. The digest does not authenticate the sender.
  */
 import { createHash } from 'node:crypto';
-import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
-import { formatId, parseId } from '../../format/ids.ts';
-import { type JsonObject, type JsonValue, parseJson } from '../../format/proto/json-ids.ts';
-import { isObject } from '../../format/proto/member-json.ts';
-import type { WalRange } from '../../member/needed-files.ts';
+import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
+import { formatId, parseId } from '../format/ids.ts';
+import { type JsonObject, type JsonValue, parseJson } from '../format/proto/json-ids.ts';
+import { isObject } from '../format/proto/member-json.ts';
+import type { WalRange } from '../member/needed-files.ts';
 
 export const MANIFEST_NAME = 'manifest.json';
 /** Maximum size of a manifest in bytes. Each part adds about 300 bytes, and a WAL has one part per 64 MB. */

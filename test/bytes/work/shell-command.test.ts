@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { CommandInput, commandOutput } from '../../../src/ops/bundle/command.ts';
+import { CommandInput, commandOutput } from '../../../src/bytes/work/shell-command.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
 

@@ -1,15 +1,15 @@
 /** Builds a data directory of symbolic links from separate files of one member, which are identified by name. */
 import { mkdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { isThere } from '../../bytes/disk/directory.ts';
-import { ioError } from '../../bytes/disk/io-error.ts';
-import { makeTemporaryDirectory } from '../../bytes/disk/temporary-directory.ts';
-import { UsageError } from '../../errors.ts';
-import { containerOf } from '../../format/archive/container.ts';
-import { hasTrailer } from '../../format/backup/trailer.ts';
-import { parseSnapName } from '../../format/snap/file.ts';
-import { parseSegmentName } from '../../format/wal/name.ts';
-import type { GivenNames } from './given-names.ts';
+import { isThere } from '../bytes/disk/directory.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
+import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
+import { UsageError } from '../errors.ts';
+import { containerOf } from '../format/archive/container.ts';
+import { hasTrailer } from '../format/backup/trailer.ts';
+import { parseSnapName } from '../format/snap/file.ts';
+import { parseSegmentName } from '../format/wal/name.ts';
+import type { GivenNames } from '../ops/bundle/given-names.ts';
 
 export interface LinkedMember {
   /** The data directory. */

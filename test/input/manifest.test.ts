@@ -1,8 +1,8 @@
 /** The manifest has one canonical encoding, and every change to it is detected. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { CorruptError, UnsupportedError } from '../../../src/errors.ts';
-import { decodeManifest, encodeManifest, type Manifest } from '../../../src/ops/bundle/manifest.ts';
+import { CorruptError, UnsupportedError } from '../../src/errors.ts';
+import { decodeManifest, encodeManifest, type Manifest } from '../../src/input/manifest.ts';
 
 const FULL: Manifest = {
   kind: 'running member',
