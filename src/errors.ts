@@ -125,10 +125,6 @@ export const CODES = {
   'bundle.size': ['file', 'the size of an archive entry differs from its header'],
   'bundle.bomb': ['file', 'an archive exceeds the limit for unpacked size or number of entries'],
   'bundle.trailing': ['file', 'data follows the end of an archive or compressed stream'],
-  'bundle.nested': [
-    'access',
-    'an archive holds another archive or a LevelDB, which cannot be read as a stream',
-  ],
   'bundle.compression': ['access', 'the compression or encryption of the file is not supported'],
   'bundle.package': ['access', 'a required optional package is not installed'],
   'bundle.part': ['file', 'a part of a bundle is missing, or does not match the manifest'],

@@ -29,7 +29,6 @@ export { convert, type ConvertOptions, type ConvertReport } from './ops/maintena
 export { migrate, type MigrateOptions, type MigrateReport } from './ops/maintenance/migrate.ts';
 export { checkV2Store, type V2StoreOptions, type V2StoreReport } from './ops/maintenance/v2store.ts';
 export { createBundle, type CreateOptions, type CreateReport } from './ops/bundle/create.ts';
-export { verifyBundle, type VerifyBundleOptions } from './ops/bundle/verify.ts';
 export { drill, type DrillReport } from './ops/drill.ts';
 export { recover, type RecoverOptions, type RecoverReport } from './ops/recover.ts';
 export { verifyAgainstCluster } from './ops/cluster/cluster-match.ts';

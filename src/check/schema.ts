@@ -6,7 +6,13 @@ import { role, user, type User } from '../format/proto/authpb.ts';
 import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
-import { type BucketName, BUCKETS, CLUSTER_VERSION, DOWNGRADE, META_FIELDS } from '../store/schema/buckets.ts';
+import {
+  type BucketName,
+  BUCKETS,
+  CLUSTER_VERSION,
+  DOWNGRADE,
+  META_FIELDS,
+} from '../store/schema/buckets.ts';
 import { ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
 import {

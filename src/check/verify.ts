@@ -50,6 +50,10 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
    * has finished and the input is known to be unchanged.
    */
   onFinding?: ((finding: Finding & { layer: Layer }) => void) | undefined;
+  /** Compares the facts with a manifest. Its findings belong to the layer `file`. */
+  checkFacts?:
+    | ((facts: VerifyReport['facts'], sink: (finding: Finding) => void) => Promise<void>)
+    | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
 }
@@ -143,6 +147,7 @@ class Pass {
     if (this.#input.memberDir && this.#layers.has('log')) {
       if ((await this.#checkWal(database, state, pacer)) === CHANGED || hasChanged(database)) return CHANGED;
     }
+    await this.#options.checkFacts?.(this.#facts, (finding) => this.#findings.layer('file')(finding));
     return this.#report(database);
   }
 

@@ -1,10 +1,7 @@
 /** The answer of a command that reads one backup to a directory of backups. */
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
-import { listNames } from '../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
-import { isBackup, isMemberPart } from '../member/locate.ts';
+import { findNewestBackup } from '../input/backup-list.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 
@@ -14,25 +11,14 @@ import { flagText } from './flags.ts';
  */
 export function withNewestBackup(error: ToolError, { path, operands, flags }: CommandLine): ToolError {
   const [directory = ''] = operands;
-  try {
-    if (isMemberPart(directory)) return error;
-    const files = listNames(directory).map((name) => join(directory, name));
-    const backups = files.filter(isBackup).map((file) => ({ file, timeMs: statSync(file).mtimeMs }));
-    const newest = backups.sort((a, b) => a.timeMs - b.timeMs).at(-1);
-    if (newest === undefined) return error;
-    const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
-    const words = flags.map(({ name, value }) => argument(`${flagText(name)}=${value}`));
-    const command = ['etcdkit', ...path, pathArgument(newest.file), ...words].join(' ');
-    return new ToolError(
-      error.code,
-      `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`,
-      {
-        hint: `use the one that was modified last: ${command}`,
-        cause: error,
-      },
-    );
-  } catch {
-    // The operand is a file, or the directory changed. The original error still applies.
-    return error;
-  }
+  const newest = findNewestBackup(directory);
+  if (newest === undefined) return error;
+  const count = newest.count === 1 ? 'one backup' : `${newest.count} backups`;
+  const words = flags.map(({ name, value }) => argument(`${flagText(name)}=${value}`));
+  const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
+  const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
+  return new ToolError(error.code, message, {
+    hint: `use the one that was modified last: ${command}`,
+    cause: error,
+  });
 }

@@ -1,5 +1,6 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { ToolError, UsageError } from '../errors.ts';
+import { localPathOf } from '../input/sources.ts';
 import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { Command, CommandCall, Invocation } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
@@ -92,8 +93,8 @@ async function runCommand(
   };
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
-    if (command.isHashed && operand !== undefined)
-      (await import('../bytes/hash/sha256.ts')).prepareSha256(operand);
+    const path = command.isHashed && operand !== undefined ? localPathOf(operand) : undefined;
+    if (path !== undefined) (await import('../bytes/hash/sha256.ts')).prepareSha256(path);
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);

@@ -4,9 +4,12 @@ import { dirname, relative, sep } from 'node:path';
 import { containerOf } from '../format/archive/container.ts';
 
 export interface PackedPath {
+  /** Path of the archive, or the label of a stream. */
   path: string;
   /** Path inside the archive, with slashes. Empty to select its only database. */
   inner: string;
+  /** Opens the stream that is read instead of a file. */
+  openStream?: () => Promise<AsyncIterable<Uint8Array>>;
 }
 
 /**

@@ -4,11 +4,12 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { entryAt, listNames } from '../bytes/disk/directory.ts';
+import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
+import { isBackup, isMemberPart } from '../member/locate.ts';
 import { isLevelFile } from './file-type.ts';
-import { isMemberPart } from '../member/locate.ts';
+import { isLocalDirectory } from './operand.ts';
 
 export interface SkippedFile {
   path: string;
@@ -35,7 +36,7 @@ const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> =
 export function listBackups(path: string): BackupList | undefined {
   let names: string[];
   try {
-    if (!isDirectory(path) || isMemberPart(path)) return undefined;
+    if (!isLocalDirectory(path) || isMemberPart(path)) return undefined;
     names = listNames(path);
   } catch (error) {
     if (error instanceof ToolError) return undefined;
@@ -72,10 +73,16 @@ function isMemberEntry(name: string): boolean {
   );
 }
 
-function isDirectory(path: string): boolean {
+/** Returns the number of backups in a directory and the one modified last. Returns undefined if there is none. */
+export function findNewestBackup(operand: string): { path: string; count: number } | undefined {
   try {
-    return statSync(path).isDirectory();
+    if (!isLocalDirectory(operand) || isMemberPart(operand)) return undefined;
+    const files = listNames(operand).map((name) => join(operand, name));
+    const backups = files.filter(isBackup).map((path) => ({ path, timeMs: statSync(path).mtimeMs }));
+    const newest = backups.sort((a, b) => a.timeMs - b.timeMs).at(-1);
+    return newest && { path: newest.path, count: backups.length };
   } catch {
-    return false;
+    // The directory is unreadable, or it changed.
+    return undefined;
   }
 }

@@ -3,6 +3,7 @@ import { isFile } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import type { Context } from './context.ts';
 import { type InputOptions, OpenedInput, openInput } from './input.ts';
+import { streamSourceOf } from './sources.ts';
 
 /** Like `openInput`, but treats a file whose first sector is unreadable as a plain file. */
 export async function openDamagedInput(
@@ -14,7 +15,7 @@ export async function openDamagedInput(
     return await openInput(path, options, context);
   } catch (error) {
     const cause = error instanceof ToolError ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
-    if (cause?.code !== 'EIO' || !isFile(path)) throw error;
+    if (cause?.code !== 'EIO' || streamSourceOf(path, options) || !isFile(path)) throw error;
     return new OpenedInput(path, options, context);
   }
 }

@@ -1,14 +1,16 @@
 /**
- * Opens the input of a command once. An archive is unpacked, and a LevelDB is copied to a bbolt file. Both go into a
- * temporary directory that the returned `OpenedInput` owns. For a plain file, only the first bytes are read.
+ * Opens the input of a command once. An archive or a stream is unpacked, and a LevelDB is copied to a bbolt file. Both
+ * go into a temporary directory that the returned `OpenedInput` owns.
+ * For a plain file, only the first bytes are read.
  *
  * Lower layers work with the real paths in the temporary directory. Their results, errors, findings and log lines pass
- * through `finish`, `shown`, `withDisplayPathsFor` or `context`, which replace those paths with the path that the user
- * gave.
+ * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
+import { isDirectory, isFile } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
-import { type Finding, RefusedError } from '../errors.ts';
+import type { Finding } from '../errors.ts';
+import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
 import { type InputKind, type InputPaths, recognise, recogniseWal, type WalPaths } from '../member/paths.ts';
@@ -16,9 +18,13 @@ import { archiveOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
 import type { LevelCheck } from './level.ts';
+import type { Manifest } from './manifest.ts';
 import type { Scratch } from './scratch.ts';
+import { type SourceOptions, streamSourceOf } from './sources.ts';
 
-export interface InputOptions {
+export interface InputOptions extends SourceOptions {
+  /** Limits on archives that replace the defaults. */
+  limits?: Partial<ArchiveLimits> | undefined;
   /** WAL directory, if it is outside the member directory. */
   walDir?: string | undefined;
   /**
@@ -28,26 +34,49 @@ export interface InputOptions {
   skipsLevelCopy?: boolean;
 }
 
-/** Opens a file, archive or directory; the caller disposes of it. Throws if it cannot be unpacked or copied. */
-export async function openInput(path: string, options: InputOptions, context: Context): Promise<OpenedInput> {
-  const archive = archiveOf(path);
-  if (!archive && (options.skipsLevelCopy || levelDatabaseOf(path) === undefined))
-    return new OpenedInput(path, options, context);
+/** Stands for a stream in messages and in suggested commands, because a stream cannot be read again. */
+const STREAM_NAME = 'FILE';
+
+/**
+ * Opens a file, archive, directory or stream; the caller disposes of it. Throws if it cannot be unpacked or copied.
+ * Parts of a bundle that do not match its manifest are reported in `damage`.
+ */
+export async function openInput(
+  operand: string,
+  options: InputOptions,
+  context: Context,
+): Promise<OpenedInput> {
+  const source = streamSourceOf(operand, options);
+  const archive = source
+    ? { path: source.label, inner: '', openStream: () => source.open(operand, context) }
+    : archiveOf(operand);
+  if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
+    return new OpenedInput(operand, options, context);
   const { Scratch } = await import('./scratch.ts');
-  const scratch = new Scratch(path, context);
-  await scratch.fill(archive);
-  return new OpenedInput(path, options, scratch.context, scratch);
+  const name = displayNameOf(operand, options);
+  const scratch = new Scratch(name, context);
+  await scratch.fill(archive, options.limits);
+  return new OpenedInput(name, options, scratch.context, scratch);
+}
+
+/** Returns the name by which a suggested command refers to the input. */
+export function displayNameOf(operand: string, options: SourceOptions): string {
+  return streamSourceOf(operand, options) ? STREAM_NAME : operand;
 }
 
 export class OpenedInput implements Disposable {
-  /** The path that the user gave. */
+  /** The path that the user gave, or a placeholder for a stream. */
   readonly name: string;
   /** The file or directory to read. */
   readonly path: string;
   /** The context to use while reading. It replaces temporary paths in its output with the path that the user gave. */
   readonly context: Context;
-  /** Whether the files came from an archive. */
+  /** Whether the files came from an archive or a stream. */
   readonly isUnpacked: boolean;
+  /** The local archive that the files came from. */
+  readonly archivePath: string | undefined;
+  /** The manifest, if the input is a bundle. */
+  readonly manifest: Manifest | undefined;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
   readonly walDir: string | undefined;
   /** The bbolt file that is read instead of a LevelDB. */
@@ -68,11 +97,13 @@ export class OpenedInput implements Disposable {
     this.path = copy?.directory === path ? copy.file : path;
     this.context = context;
     this.isUnpacked = path !== name;
+    this.archivePath = scratch?.archivePath;
+    this.manifest = scratch?.manifest;
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;
-    this.ownDamage = this.shown([...damage, ...(copy?.rowDamage ?? [])]);
-    this.damage = [...this.ownDamage, ...this.shown(copy?.damage ?? [])];
+    this.ownDamage = this.withDisplayPaths([...damage, ...(copy?.rowDamage ?? [])]);
+    this.damage = [...this.ownDamage, ...this.withDisplayPaths(copy?.damage ?? [])];
   }
 
   /** Paths of the database and the member's directories. Throws `io.` errors and `kind.unknown`. */
@@ -83,6 +114,16 @@ export class OpenedInput implements Disposable {
   /** Like {@link files}, but also accepts a directory of WAL segments. */
   get walFiles(): WalPaths {
     return recogniseWal(this.path, this);
+  }
+
+  /** Whether the input is a directory. False if it is missing or unreadable. */
+  get isDirectory(): boolean {
+    return isDirectory(this.path);
+  }
+
+  /** Whether the input is a single file. False if it is missing or unreadable. */
+  get isFile(): boolean {
+    return isFile(this.path);
   }
 
   get kind(): InputKind {
@@ -110,32 +151,9 @@ export class OpenedInput implements Disposable {
     assertSound(this.damage, this.name);
   }
 
-  /** Returns a report, finding, message or error with temporary paths replaced by the path that the user gave. */
-  shown<T>(value: T): T {
-    return this.#scratch ? this.#scratch.names.shown(value) : value;
-  }
-
-  /** Wraps the callback `take` so that its argument first passes through {@link shown}. */
-  withDisplayPathsFor<T>(take: (value: T) => void): (value: T) => void {
-    return this.#scratch ? (value) => take(this.shown(value)) : take;
-  }
-
-  /** Awaits `work` and passes its result or its error through {@link shown}. */
-  finish<T>(work: Promise<T>): Promise<T> {
-    if (!this.#scratch) return work;
-    return work.then(
-      (result) => this.shown(result),
-      (error: unknown) => Promise.reject(this.shown(error)),
-    );
-  }
-
-  /** Like {@link finish}, for synchronous work. */
-  finishSync<T>(work: () => T): T {
-    try {
-      return this.shown(work());
-    } catch (error) {
-      throw this.shown(error);
-    }
+  /** Replaces temporary paths with the path that the user gave. See {@link DisplayNames.withDisplayPaths}. */
+  withDisplayPaths<T>(value: T): T {
+    return this.#scratch ? this.#scratch.names.withDisplayPaths(value) : value;
   }
 
   [Symbol.dispose](): void {
@@ -147,16 +165,4 @@ export class OpenedInput implements Disposable {
     const inner = relative(this.name, path);
     return inner.split(sep)[0] === '..' || isAbsolute(inner) ? path : join(this.path, inner);
   }
-}
-
-/**
- * Throws `RefusedError` if `path` is an archive. Operations that modify their input call this function and pass their
- * name in `doing`.
- */
-export function assertPlain(path: string, doing: string): void {
-  if (!archiveOf(path)) return;
-  throw new RefusedError('kind.packed', `${path} is an archive, and ${doing} changes files in place`, {
-    where: { file: path },
-    hint: 'unpack it first',
-  });
 }

@@ -9,12 +9,13 @@ import { containerOf } from '../format/archive/container.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
-import type { GivenNames } from '../ops/bundle/given-names.ts';
+import { DisplayNames } from './names.ts';
+import { streamSourceOf } from './sources.ts';
 
 export interface LinkedMember {
   /** The data directory. */
   path: string;
-  names: GivenNames;
+  names: DisplayNames;
   remove(): void;
 }
 
@@ -22,6 +23,8 @@ export interface LinkedMember {
 export function linkLooseFiles(paths: readonly string[]): LinkedMember {
   const places = new Map<string, string>();
   for (const path of paths) {
+    const stream = streamSourceOf(path);
+    if (stream) throw new UsageError('usage.arguments', `${stream.label} must be bundled by itself`);
     const place = placeOf(path);
     const other = places.get(place);
     if (other !== undefined) {
@@ -42,8 +45,10 @@ export function linkLooseFiles(paths: readonly string[]): LinkedMember {
     remove();
     throw ioError(error, { operation: 'link', path: target });
   }
-  const names = [...places].map(([place, path]) => [join(target, place), path] as const);
-  return { path: target, names: [...names, [`${target}/`, '']], remove };
+  const names = new DisplayNames();
+  for (const [place, path] of places) names.add(join(target, place), path);
+  names.add(target, '.');
+  return { path: target, names, remove };
 }
 
 const DATABASE = join('member', 'snap', 'db');

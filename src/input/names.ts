@@ -7,9 +7,8 @@ export class DisplayNames {
   readonly #names = new Map<string, string>();
 
   /**
-   * Registers `name` as the display name of `path`, including the paths below it. `path` must contain a space, so that
-   * it is always quoted when it appears in a shell command. The quotes mark the places where `name` may need quoting
-   * too.
+   * Registers `name` as the display name of `path`, including the paths below it. If `path` contains a space, it is
+   * always quoted in a shell command, and the quotes mark the places where `name` may need quoting too.
    */
   add(path: string, name: string): void {
     this.#names.set(path, this.#text(name));
@@ -17,17 +16,21 @@ export class DisplayNames {
 
   /**
    * Returns `value` with temporary paths replaced by display names. Strings, arrays and plain objects are copied, and
-   * errors are modified in place.
+   * errors are modified in place. For a promise, this applies to its result or error; for a callback, to its argument.
    */
-  shown<T>(value: T): T {
-    return this.#names.size === 0 ? value : (this.#copy(value, new Map()) as T);
+  withDisplayPaths<T>(value: T): T {
+    if (this.#names.size === 0) return value;
+    const replace = (one: unknown): unknown => this.#copy(one, new Map());
+    if (value instanceof Promise) return value.then(replace, (error) => Promise.reject(replace(error))) as T;
+    if (typeof value === 'function') return ((argument: unknown) => value(replace(argument))) as T;
+    return replace(value) as T;
   }
 
   /** Returns a context whose log, progress labels and notes use display names. */
-  shownIn(context: Context): Context {
+  contextFor(context: Context): Context {
     const { log, progress, notice } = context;
     const at = (level: keyof Context['log']) => (fields: object, message: string) =>
-      log[level](this.shown(fields), this.#text(message));
+      log[level](this.withDisplayPaths(fields), this.#text(message));
     return {
       ...context,
       log: { debug: at('debug'), info: at('info'), warn: at('warn') },
@@ -62,6 +65,10 @@ export class DisplayNames {
       if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
       // `join` normalizes the name, as it does for the files of a plain directory.
       const directory = join(name, 'x').slice(0, -1);
+      if (quoted === path) {
+        text = text.replaceAll(`${path}/`, () => directory).replaceAll(path, () => name);
+        continue;
+      }
       const [before = '', ...below] = text.split(`${quoted.slice(0, -1)}/`);
       const requoted = below.map((rest) =>
         rest.replace(/^([^']*)'/, (_, inner: string) => pathArgument(directory + inner)),

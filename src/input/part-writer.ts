@@ -4,6 +4,7 @@ import type { Part } from '../format/archive/reader.ts';
 import type { Contents } from './contents.ts';
 import type { Context } from './context.ts';
 import { HEAD_SIZE } from './file-type.ts';
+import { MANIFEST_NAME } from './manifest.ts';
 import { PartFiles } from './part-files.ts';
 
 export class PartWriter {
@@ -11,7 +12,6 @@ export class PartWriter {
   readonly #contents: Contents;
   readonly #pacer: Pacer;
   readonly #writtenAt: Date;
-  /** Bytes written for each wanted file. */
   readonly #sizes = new Map<string, number>();
 
   /** Each file is recorded in `contents` and gets the mtime `writtenAt`. */
@@ -28,9 +28,14 @@ export class PartWriter {
     this.#pacer.check();
   }
 
-  /** Number of wanted files. */
+  /** Number of wanted files, without the manifest. */
   get count(): number {
-    return this.#sizes.size;
+    return this.#sizes.size - Number(this.#sizes.has(MANIFEST_NAME));
+  }
+
+  /** Bytes written for each wanted file and for the manifest. */
+  get sizes(): ReadonlyMap<string, number> {
+    return this.#sizes;
   }
 
   get sizeBytes(): number {
@@ -47,8 +52,11 @@ export class PartWriter {
 
   /** Unpacks a part. Throws its read errors and `io.` errors; the bytes read until then remain on disk. */
   async add(part: Part): Promise<void> {
-    if (!this.#contents.isWanted(part.name)) return;
-    const file = this.isWanted(part) ? this.#files.create(part.name, this.#writtenAt) : undefined;
+    // The manifest is needed for any selection, and is never selected itself.
+    const isManifest = part.name === MANIFEST_NAME;
+    if (!isManifest && !this.#contents.isWanted(part.name)) return;
+    const file =
+      isManifest || this.isWanted(part) ? this.#files.create(part.name, this.#writtenAt) : undefined;
     this.#sizes.set(part.name, 0);
     const head = new Uint8Array(HEAD_SIZE);
     let size = 0;
@@ -63,7 +71,7 @@ export class PartWriter {
     } finally {
       file?.close();
       if (file) this.#sizes.set(part.name, size);
-      this.#contents.add(part.name, head.subarray(0, Math.min(size, HEAD_SIZE)));
+      if (!isManifest) this.#contents.add(part.name, head.subarray(0, Math.min(size, HEAD_SIZE)));
     }
   }
 }

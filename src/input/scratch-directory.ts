@@ -27,7 +27,7 @@ export class ScratchDirectory {
 
   /** Returns whether `error` concerns a file in this directory. */
   isCauseOf(error: unknown): error is ToolError {
-    return error instanceof ToolError && error.message.includes(this.path);
+    return error instanceof ToolError && error.where?.file?.startsWith(this.path) === true;
   }
 
   /**

@@ -2,10 +2,12 @@
 import { join } from 'node:path';
 import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
+import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { levelDatabaseOf } from '../member/locate.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import type { Context } from './context.ts';
 import type { LevelCopy } from './level.ts';
+import type { Manifest } from './manifest.ts';
 import { DisplayNames } from './names.ts';
 import { ScratchDirectory } from './scratch-directory.ts';
 
@@ -22,6 +24,10 @@ export class Scratch {
   path: string;
   /** The bbolt copy of the database. Undefined unless the database is a LevelDB. */
   copy: (LevelCopy & { directory: string; file: string }) | undefined;
+  /** The outermost archive, unless the input is a stream. */
+  archivePath: string | undefined;
+  /** The manifest of the innermost archive. */
+  manifest: Manifest | undefined;
   readonly #name: string;
   readonly #directory: ScratchDirectory;
 
@@ -29,7 +35,7 @@ export class Scratch {
   constructor(name: string, context: Context) {
     this.#name = name;
     this.path = name;
-    this.context = this.names.shownIn(context);
+    this.context = this.names.contextFor(context);
     this.#directory = new ScratchDirectory(name);
   }
 
@@ -39,34 +45,37 @@ export class Scratch {
   }
 
   /** Unpacks the archive and any nested archives, then copies the database if it is a LevelDB. Cleans up on failure. */
-  async fill(archive: PackedPath | undefined): Promise<void> {
+  async fill(archive: PackedPath | undefined, limits?: Partial<ArchiveLimits>): Promise<void> {
     try {
-      if (archive) await this.#unpackAll(archive);
+      if (archive) await this.#unpackAll(archive, limits);
       await this.#copyLevel();
     } catch (error) {
       this.remove();
-      const shown = this.names.shown(error);
+      const shown = this.names.withDisplayPaths(error);
       throw this.#directory.isCauseOf(shown) ? this.#directory.explain(shown) : shown;
     }
   }
 
-  async #unpackAll(first: PackedPath): Promise<void> {
+  async #unpackAll(first: PackedPath, limits: Partial<ArchiveLimits> | undefined): Promise<void> {
     const { unpack } = await import('./unpacking.ts');
     const name = this.#name;
+    const label = first.openStream ? first.path : name;
     let archive: PackedPath | undefined = first;
-    let address = first.path;
+    let address = first.openStream ? name : first.path;
+    if (!first.openStream) this.archivePath = first.path;
     for (let depth = 0; archive; depth++) {
       if (depth === DEPTH_MAX)
         throw new ToolError('kind.unknown', `${name} is packed more than ${DEPTH_MAX} times`);
       const directory = join(this.#directory.path, `archive ${depth}`);
       this.context.disk.makeDirectory(directory, DIRECTORY_MODE);
-      const unpacked = await unpack({ ...archive, directory, address }, this.context);
+      const unpacked = await unpack({ ...archive, directory, address, limits }, this.context);
       const { place, rest, damage, sizeBytes } = unpacked;
       address = unpacked.address;
       this.damage.push(...damage);
       this.names.add(place, name);
       this.path = place;
-      this.context.notice?.(`${name}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
+      this.manifest = unpacked.manifest;
+      this.context.notice?.(`${label}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
       archive = archiveOf(join(place, rest));
     }
   }

@@ -6,23 +6,27 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path/posix';
 import { pathArgument } from '../bytes/text/shell.ts';
 import { CorruptError, type Finding, findingOf, ToolError, UsageError } from '../errors.ts';
-import { readParts } from '../format/archive/reader.ts';
+import { type ArchiveLimits, readParts } from '../format/archive/reader.ts';
 import { kindOfPath } from '../format/datadir.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
+import { checkBundle } from './manifest-check.ts';
+import { type Manifest, MANIFEST_NAME } from './manifest.ts';
 import { PartWriter } from './part-writer.ts';
 
 /** Maximum number of databases listed in an error. */
 const SHOWN_CHOICES = 20;
+const UNPACK_HINT = 'unpack the archive with another tool and verify the directory';
 
 interface PackedFile extends PackedPath {
   /** Empty target directory below the temporary directory. */
   directory: string;
   /** The path by which the user can name this archive. It differs from `path` for a nested archive. */
   address: string;
+  limits: Partial<ArchiveLimits> | undefined;
 }
 
 interface UnpackedFiles {
@@ -34,6 +38,7 @@ interface UnpackedFiles {
   rest: string;
   sizeBytes: number;
   damage: Finding[];
+  manifest: Manifest | undefined;
 }
 
 /**
@@ -41,18 +46,23 @@ interface UnpackedFiles {
  * archive has several matching databases.
  */
 export async function unpack(packed: PackedFile, context: Context): Promise<UnpackedFiles> {
-  const { path, inner, directory } = packed;
+  const { path, inner, directory, limits, openStream } = packed;
   const contents = new Contents(inner);
-  const { mtime: writtenAt } = statSync(path);
+  const writtenAt = openStream ? new Date() : statSync(path).mtime;
   const writer = new PartWriter(directory, { contents, writtenAt }, context);
   const damage: Finding[] = [];
+  const failures = new Set<CorruptError>();
   const keep = (error: unknown): void => {
     if (!(error instanceof CorruptError) || writer.count === 0) throw error;
-    if (!damage.some(({ message }) => message === error.message)) damage.push(findingOf(error));
+    // The reader throws the error of a part again if the rest of the archive is unreadable.
+    if (!failures.has(error)) damage.push(findingOf(error));
+    failures.add(error);
   };
   const { disk, signal, progress } = context;
   const parts = readParts(path, {
     report: (finding) => damage.push(finding),
+    input: await openStream?.(),
+    limits,
     disk,
     signal,
     progress: progress?.(`unpacking ${path}`),
@@ -62,7 +72,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
       try {
         // The free space check skips WAL segments, because a new segment is mostly zeros, which take no disk space.
         const isChecked = writer.isWanted(part) && kindOfPath(part.name) !== 'segment';
-        if (isChecked) assertFreeSpace(path, part.sizeBytes ?? sizeAtLeast(path));
+        if (isChecked) assertFreeSpace(path, part.sizeBytes ?? (openStream ? 0 : sizeAtLeast(path)));
         await writer.add(part);
       } catch (error) {
         keep(error);
@@ -71,23 +81,37 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   } catch (error) {
     keep(error);
   }
-  // If the user requested a path inside the archive, findings about skipped entries are not treated as errors here.
   const isAll = inner === '';
-  if (writer.count === 0)
+  const unpacked = { archive: path, directory, contents, sizes: writer.sizes, isWhole: failures.size === 0 };
+  const manifest = await checkBundle(unpacked, (finding) => damage.push(finding), signal);
+  // The bundle of a database file has no WAL. In any other archive, a lone `snap/db` beside a manifest is a member.
+  if (isAll && writer.count > 0 && writer.sizes.has(MANIFEST_NAME) && manifest?.kind !== 'database')
+    contents.add(MANIFEST_NAME, new Uint8Array(0));
+  // If the user requested a path inside the archive, findings about skipped entries are not treated as errors here.
+  if (writer.count === 0) {
+    const relevant = damage.filter(({ code }) => isAll || code !== 'bundle.entry');
     assertSound(
-      damage.filter(({ code }) => isAll || code !== 'bundle.entry'),
+      relevant.map((finding) => ({ hint: UNPACK_HINT, ...finding })),
       path,
     );
+  }
   const name = chosen(contents, packed, writer.count);
   const place = join(directory, name);
   // If a single file was selected, a skipped entry matters only if its name collides with that file's name.
   const isFile = statSync(place).isFile();
   const counted = damage.filter(
-    ({ code, where }) => !isFile || code !== 'bundle.entry' || where.field === name,
+    ({ code, where }) => !isFile || (isAll && manifest) || code !== 'bundle.entry' || where.field === name,
   );
   const rest = contents.pathWithin(name);
   if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
-  return { place, address: join(packed.address, name), rest, sizeBytes: writer.sizeBytes, damage: counted };
+  return {
+    place,
+    address: join(packed.address, name),
+    rest,
+    sizeBytes: writer.sizeBytes,
+    damage: counted,
+    manifest,
+  };
 }
 
 /** Returns the only candidate. Throws if there are none or several. */

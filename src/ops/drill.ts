@@ -45,7 +45,7 @@ interface DrillOptions {
 /** Runs the drill on the backup at `path`. Throws at the first step that fails. */
 export async function drill(path: string, options: DrillOptions, context: Context): Promise<DrillReport> {
   using input = await openInput(path, {}, context);
-  return await input.finish(runSteps(input, options));
+  return await input.withDisplayPaths(runSteps(input, options));
 }
 
 async function runSteps(input: OpenedInput, options: DrillOptions): Promise<DrillReport> {

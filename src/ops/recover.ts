@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { isFile, nearestExisting } from '../bytes/disk/directory.ts';
+import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, discard, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { UsageError } from '../errors.ts';
@@ -71,9 +71,12 @@ export async function recover(
   try {
     for (const path of new Set(paths))
       inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
-    if (options.walDir !== undefined && inputs.every(({ path }) => isFile(path)))
+    if (options.walDir !== undefined && inputs.every((input) => input.isFile))
       inputs.push(await openDamagedInput(options.walDir, {}, context));
-    return await inputs.reduce((work, input) => input.finish(work), recoverOpened(inputs, options, context));
+    return await inputs.reduce(
+      (work, input) => input.withDisplayPaths(work),
+      recoverOpened(inputs, options, context),
+    );
   } finally {
     for (const input of inputs) input[Symbol.dispose]();
   }
@@ -122,7 +125,7 @@ export async function recoverOpened(
       const { sizeBytes, sha256 } = await writeBackup(content, stage(options.output), context);
       report.backup = { path: options.output, sizeBytes, sha256 };
     }
-    const losses = inputs.reduce((shown, input) => input.shown(shown), plan.losses);
+    const losses = inputs.reduce((shown, input) => input.withDisplayPaths(shown), plan.losses);
     if (options.lost !== undefined) writeLost(losses, affectedKeys(), stage(options.lost));
     recoveryInputs.assertUnchanged();
     // The backup is committed last, so it never exists without its list of losses.

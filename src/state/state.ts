@@ -136,7 +136,7 @@ export async function readState<T>(
   read: (state: State) => Promise<T>,
 ): Promise<T> {
   using input = await openInput(path, options, context);
-  return await input.finish(readOpenedState(input, options, read));
+  return await input.withDisplayPaths(readOpenedState(input, options, read));
 }
 
 /**
@@ -149,9 +149,9 @@ export async function readOpenedState<T>(
   read: (state: State) => Promise<T>,
 ): Promise<T> {
   const { damage, context } = input;
-  const report = input.withDisplayPathsFor(options.report);
+  const report = input.withDisplayPaths(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
-  const path = isWalIgnored ? input.shown(files.database) : input.name;
+  const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
   const isLive = input.isLocked();
   const copy = isLive ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
@@ -161,7 +161,7 @@ export async function readOpenedState<T>(
   const { database } = opened;
   try {
     const state = await openState(
-      { path, input: files, databaseName: input.shown(files.database), database, base },
+      { path, input: files, databaseName: input.withDisplayPaths(files.database), database, base },
       options,
       findings,
       context,

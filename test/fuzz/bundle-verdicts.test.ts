@@ -10,9 +10,9 @@ import { test } from 'node:test';
 import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { createBundle } from '../../src/ops/bundle/create.ts';
 import { decodeManifest, encodeManifest, MANIFEST_NAME } from '../../src/input/manifest.ts';
-import { verifyBundle } from '../../src/ops/bundle/verify.ts';
+import { createBundle } from '../../src/ops/bundle/create.ts';
+import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { unpackSparsely } from '../check/directories.ts';
 import { SOUND_INPUTS } from '../check/sound-inputs.ts';
 import { partsOf, entriesOf, type Entry, saying, tarGz, untarGz } from '../support/bundles.ts';
@@ -56,7 +56,7 @@ async function makeBundles(folder: string): Promise<Bundle[]> {
     const file = join(folder, `${bundles.length}.tar.gz`);
     await createBundle({ paths: [path], to: { file }, container: 'tar.gz', madeWith: 'a test' }, context);
     const bytes = readFileSync(file);
-    const report = await verifyBundle(file, {}, context);
+    const report = await verifySnapshot(file, {}, context);
     assert.ok(isGood(report), `${name}: ${JSON.stringify(report.findings)}`);
     const entries = await untarGz(bytes);
     assert.equal(partsOf(entries).length, entries.length - 1);
@@ -156,7 +156,7 @@ test(`detects all harmful damage in ${ROUNDS} bundles`, async (t) => {
     const layers = random.pick(LAYERS);
     const at = `ETCDKIT_SEED=${SEED}, round ${round}, ${layers?.join() ?? 'all'}, ${bundle.name}, ${kind}: ${what}`;
     writeFileSync(path, bytes);
-    const report = await verifyBundle(path, { layers }, context);
+    const report = await verifySnapshot(path, { layers }, context);
     histogram.add(kind, isGood(report) ? 'excused' : 'found');
     if (!isGood(report)) continue;
     assert.deepEqual(partsOf(await untarGz(bytes)), partsOf(bundle.entries), at);
@@ -180,11 +180,11 @@ test(`reports the same for ${DIRECTORY_ROUNDS} damaged directories as for their 
     try {
       writeFileSync(archive, await tarGz(entriesOf(path)));
       const [packed, plain] = [
-        await verifyBundle(archive, { layers }, context),
+        await verifySnapshot(archive, { layers }, context),
         await verify(path, { layers }),
       ];
       const what = `ETCDKIT_SEED=${SEED}, round ${round}, ${name}, ${file}: ${describeEdit(edit)}`;
-      const roots = [`${archive}: `, `${path}/`];
+      const roots = [archive, path];
       assert.deepEqual(saying(packed, roots), saying(plain, roots), what);
     } finally {
       writeFileSync(file, original);
@@ -198,8 +198,8 @@ test('reports the same for a directory without meta pages as for its archive', a
   const archive = join(folder, 'packed.tar.gz');
   truncateSync(join(path, 'member', 'snap', 'db'), 17);
   writeFileSync(archive, await tarGz(entriesOf(path)));
-  const [packed, plain] = [await verifyBundle(archive, {}, context), await verify(path)];
-  const roots = [`${archive}: `, `${path}/`];
+  const [packed, plain] = [await verifySnapshot(archive, {}, context), await verify(path)];
+  const roots = [archive, path];
   assert.equal(plain.verdict, 'UNREADABLE');
   assert.deepEqual(saying(packed, roots), saying(plain, roots));
 });
@@ -214,7 +214,7 @@ test('accepts every undamaged fixture, as stored and as a bundle', async (t) => 
     await createBundle({ paths: [plain], to, container: 'tar.gz', madeWith: 'a test' }, context);
     for (const archive of [given, bundled]) {
       const layers = LAYERS[i % LAYERS.length];
-      const report = await verifyBundle(archive, { layers }, context);
+      const report = await verifySnapshot(archive, { layers }, context);
       assert.ok(isGood(report), `${path}: ${JSON.stringify(report.findings)}`);
       const said = report.findings.map(({ layer, code }) => `${layer} ${code}`);
       if (!layers) assert.deepEqual(said, notes, path);

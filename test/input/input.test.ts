@@ -7,7 +7,8 @@ import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { type Finding, ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { assertPlain, openInput } from '../../src/input/input.ts';
+import { openInput } from '../../src/input/input.ts';
+import { inPlacePathOf } from '../../src/input/operand.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
@@ -151,10 +152,8 @@ test('rejects archives without readable files or with unsafe paths', async () =>
 test('names TMPDIR when the disk is full, and cleans up after an interruption', async () => {
   const path = given('large.db.gz', gzipSync(backup));
   const full = (): never => {
-    throw new ToolError(
-      'io.no-space',
-      `write ${join(temporary, readdirSync(temporary)[0]!)}/0/db: no space left on device`,
-    );
+    const file = join(temporary, readdirSync(temporary)[0]!, '0', 'db');
+    throw new ToolError('io.no-space', `write ${file}: no space left on device`, { where: { file } });
   };
   await assert.rejects(
     openInput(path, {}, plainContext({ disk: { ...realDisk(), write: full } })),
@@ -186,6 +185,6 @@ test('removes unpacked files when the process exits abruptly', () => {
 
 test('rejects an archive for operations that write in place', () => {
   const path = given('written.db.gz', gzipSync(backup));
-  assert.throws(() => assertPlain(path, 'defrag'), { code: 'kind.packed' });
-  assertPlain(given('written.db', backup), 'defrag');
+  assert.throws(() => inPlacePathOf(path, 'defrag'), { code: 'kind.packed' });
+  inPlacePathOf(given('written.db', backup), 'defrag');
 });

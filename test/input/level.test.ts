@@ -8,9 +8,9 @@ import { gzipSync } from 'node:zlib';
 import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { assertPlain, openInput } from '../../src/input/input.ts';
+import { openInput } from '../../src/input/input.ts';
+import { inPlacePathOf } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
-import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
@@ -64,7 +64,7 @@ test('reads a LevelDB directly, in a member directory and in an archive', async 
   writeFileSync(packed, gzipSync(tarOf(Object.fromEntries(files) as Record<string, Uint8Array>)));
   for (const path of [level, join(level, 'member'), bare, packed])
     assert.deepEqual(await hashKV(path, newest, context), expected, path);
-  assert.throws(() => assertPlain(packed, 'defrag'), { code: 'kind.packed', message: /is an archive/ });
+  assert.throws(() => inPlacePathOf(packed, 'defrag'), { code: 'kind.packed', message: /is an archive/ });
 });
 
 test('restores a LevelDB member with its WAL to an etcd data directory', async () => {
@@ -142,7 +142,7 @@ test('reports a flipped bit for every layer selection and computes no hash', asy
   } as const;
   const { manifest } = await createBundle(options, context);
   assert.ok(manifest.damage.some(({ code }) => code === 'level.block.checksum'));
-  const { findings } = await verifyBundle(to.file, {}, context);
+  const { findings } = await verifySnapshot(to.file, {}, context);
   const lost = findings.filter(({ message }) => message.includes('level.block.checksum'));
   assert.deepEqual(
     lost.map(({ severity }) => severity),

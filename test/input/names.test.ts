@@ -13,21 +13,21 @@ function namesFor(name: string): DisplayNames {
 }
 
 test('replaces the scratch path and the paths below it', () => {
-  const shown = namesFor('./a.tar').shown(`${SCRATCH} has no ${SCRATCH}/member/wal`);
+  const shown = namesFor('./a.tar').withDisplayPaths(`${SCRATCH} has no ${SCRATCH}/member/wal`);
   assert.equal(shown, './a.tar has no a.tar/member/wal');
 });
 
 test('quotes a name in a shell command only if the name needs it', () => {
   for (const name of ['a.tar', 'my backup.tar', "it's $&.tar", 'line\nbreak.tar']) {
     const command = (path: string): string => `verify ${argument(path)} --wal-dir ${argument(`${path}/wal`)}`;
-    assert.equal(namesFor(name).shown(command(SCRATCH)), command(name));
+    assert.equal(namesFor(name).withDisplayPaths(command(SCRATCH)), command(name));
   }
 });
 
 test('copies reports, keeps shared objects shared and leaves bytes alone', () => {
   const where = { file: SCRATCH };
   const bytes = Buffer.from(SCRATCH);
-  const shown = namesFor('a.tar').shown({ places: [where, where], bytes });
+  const shown = namesFor('a.tar').withDisplayPaths({ places: [where, where], bytes });
   assert.deepEqual(shown.places[0], { file: 'a.tar' });
   assert.equal(shown.places[0], shown.places[1]);
   assert.equal(shown.bytes, bytes);
@@ -36,6 +36,6 @@ test('copies reports, keeps shared objects shared and leaves bytes alone', () =>
 
 test('changes the message, location and hint of an error', () => {
   const error = new CorruptError('backup.digest', SCRATCH, { where: { file: SCRATCH }, hint: SCRATCH });
-  assert.equal(namesFor('a.tar').shown(error), error);
+  assert.equal(namesFor('a.tar').withDisplayPaths(error), error);
   assert.deepEqual([error.message, error.where?.file, error.hint], ['a.tar', 'a.tar', 'a.tar']);
 });

@@ -7,7 +7,6 @@ import { gzipSync } from 'node:zlib';
 import { ioError } from '../../src/bytes/disk/io-error.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { verifyBundle } from '../../src/ops/bundle/verify.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { unreadableReport, withRecoverCommand } from '../../src/ops/verdict.ts';
 import { tarOf } from '../support/archives.ts';
@@ -62,21 +61,29 @@ test('advises a recovery after a read error of the disk, but not for a missing f
 
 test('advises to unpack an oversized archive before the recovery', async (t) => {
   const { path } = fileOf(t, gzipSync(BACKUP));
-  const { next } = await verifyBundle(path, { limits: { sizeBytesMax: 1000 } }, context);
+  const { next } = await verifySnapshot(path, { limits: { sizeBytesMax: 1000 } }, context);
   assert.match(adviceText(next), /unpack it .*: etcdkit recover UNPACKED -o \S+$/);
 });
 
 test('names the damaged one of several backups in an archive', async (t) => {
   const { path, folder } = fileOf(t, tarOf({ 'a.db': BACKUP, 'b.db': WRONG_DIGEST }));
-  const { findings, next } = await verifyBundle(path, {}, context);
+  assert.ok((await verifySnapshot(path, {}, context)).adviceText(next).endsWith(`'${path}/b.db'`));
+  const { findings, next } = await verifySnapshot(`${path}/b.db`, {}, context);
   assert.ok(findings[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
   runPrinted(adviceText(next), folder, 3);
   assert.ok(existsSync(join(folder, 'rescued.db')));
 });
 
-test('names a command that has --wal-dir for an archive without a WAL', async (t) => {
+test('names a flag that verify and bundle verify have for an archive without a WAL', async (t) => {
   const files = { 'member/snap/db': BACKUP.subarray(0, -32), notes: Buffer.from('a') };
   const { path, folder } = fileOf(t, tarOf(files));
-  const { hint } = (await verifyBundle(path, {}, context)).findings.find(({ code }) => code === 'log.start')!;
-  assert.match(runPrinted(hint!, folder, 3), /there is no WAL at DIR/);
+  const { hint } = (await verifySnapshot(path, {}, context)).findings.find(
+    ({ code }) => code === 'log.start',
+  )!;
+  assert.match(hint!, /--wal-dir/);
+  for (const noun of ['snapshot', 'bundle'])
+    assert.match(
+      runPrinted(`run: etcdkit ${noun} verify '${path}' --wal-dir DIR`, folder, 3),
+      /there is no WAL at DIR/,
+    );
 });

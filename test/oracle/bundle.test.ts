@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { plainContext } from '../../src/input/context.ts';
 import { decodeManifest, type Manifest } from '../../src/input/manifest.ts';
-import { verifyBundle } from '../../src/ops/bundle/verify.ts';
+import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
@@ -120,7 +120,7 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
       await bundle([dataDir, '--endpoints', server.endpoint, '-o', path]);
       const during = load.count;
       await writing;
-      const { verdict, findings } = await verifyBundle(path, {}, plainContext());
+      const { verdict, findings } = await verifySnapshot(path, {}, plainContext());
       assert.equal(verdict, 'GOOD', JSON.stringify(findings));
       const copy = join(folder, 'copy');
       const manifest = unpack(path, copy);

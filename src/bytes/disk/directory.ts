@@ -63,3 +63,12 @@ export function isRealDirectory(path: string): boolean {
 export function pathExists(path: string): boolean {
   return existsSync(path);
 }
+
+/** Returns whether `path` is a directory. Returns false on error; opening the path reports that error later. */
+export function isDirectory(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}

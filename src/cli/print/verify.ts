@@ -99,7 +99,10 @@ function describeContent({ kind, facts, layers }: VerifyReport): string {
     const compact =
       facts.compactRevision === undefined ? 'never compacted' : `compacted at ${facts.compactRevision}`;
     parts.push(`revision ${facts.revision} (${compact})`, `${facts.keys} keys in ${facts.records} records`);
-  } else if (facts.storageVersion !== undefined && layers.some(({ layer, status }) => layer === 'content' && status === 'incomplete'))
+  } else if (
+    facts.storageVersion !== undefined &&
+    layers.some(({ layer, status }) => layer === 'content' && status === 'incomplete')
+  )
     parts.push('revision and number of keys unknown');
   if (facts.consistentIndex !== undefined) parts.push(`consistent index ${facts.consistentIndex}`);
   if (facts.logEnd !== undefined) {

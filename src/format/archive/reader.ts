@@ -35,7 +35,7 @@ export interface ReadPartsOptions {
   limits?: Partial<ArchiveLimits> | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
-  /** A stream to read instead of standard input, such as the output of a command. */
+  /** A stream to read instead of a file. `path` is then its name in messages. */
   input?: AsyncIterable<Uint8Array> | undefined;
   /** Disk for the scratch copy of a zip from standard input. Defaults to the real disk. */
   disk?: Disk;
@@ -47,12 +47,12 @@ export interface ReadPartsOptions {
  * archive is known to be intact only at the end. Throws `RefusedError` `bundle.bomb` if a limit is exceeded.
  */
 export async function* readParts(path: string, options: ReadPartsOptions): AsyncGenerator<Part> {
-  const source = path === STDIN ? undefined : new FileSource(path);
+  const source = path === STDIN || options.input ? undefined : new FileSource(path);
   const input = new ChunkReader(
     source ? extentChunks(source, options) : (options.input ?? stdinChunks(options)),
   );
   const archive = new Archive({
-    file: source ? path : 'standard input',
+    file: path === STDIN ? 'standard input' : path,
     sizeBytes: () => source?.size ?? input.position,
     report: options.report,
     limits: options.limits,
@@ -68,7 +68,8 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     } else if (container === 'zip')
       yield* source ? zipParts(source, archive, options) : heldZipParts(input, archive, options);
     else if (container === 'tar') yield* tarParts(input, archive);
-    else if (container === 'foreign') throw foreignCompression(path, archive.file, foreignProgramOf(start)!);
+    else if (container === 'foreign')
+      throw foreignCompression(source ? path : STDIN, archive.file, foreignProgramOf(start)!);
     else {
       noteName(archive, name);
       yield* onlyPart(input, { archive, name, sizeBytes: source?.size });

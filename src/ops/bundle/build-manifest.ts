@@ -14,12 +14,6 @@ import { CorruptError, ToolError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
-import { type InputPaths, recognise } from '../../member/paths.ts';
-import { readSchemaLeniently } from '../../member/schema-reader.ts';
-import { schemaVersionOf } from '../../store/schema/state.ts';
-import { hashKV } from '../inspect/hashkv.ts';
-import { type GivenNames, withGivenNames } from './given-names.ts';
 import {
   type BundleCut,
   type BundleDamage,
@@ -29,6 +23,12 @@ import {
   DAMAGE_MAX,
   type Manifest,
 } from '../../input/manifest.ts';
+import { existsLocally } from '../../input/operand.ts';
+import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
+import { type InputPaths, recognise } from '../../member/paths.ts';
+import { readSchemaLeniently } from '../../member/schema-reader.ts';
+import { schemaVersionOf } from '../../store/schema/state.ts';
+import { hashKV } from '../inspect/hashkv.ts';
 
 export interface ManifestOptions {
   path: string;
@@ -67,7 +67,10 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const hashing = new Hashing(files, cuts);
   try {
     const report = await check(options, context);
-    const damage = damageOf(opened?.shown(report) ?? report, opened?.shown(options) ?? options);
+    const damage = damageOf(
+      opened?.withDisplayPaths(report) ?? report,
+      opened?.withDisplayPaths(options) ?? options,
+    );
     const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
     const hashKv = isIncomplete ? undefined : await hashOf(input.database, damage, context);
     const parts = await hashing.parts;
@@ -189,7 +192,7 @@ function damageOf(
   const [first] = damage;
   if (first && !acceptsDamage) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
-    const canVerify = (path === name || cuts !== undefined) && existsSync(name);
+    const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
     const all = canVerify ? `etcdkit snapshot verify ${pathArgument(name)} tells all; ` : '';
     throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
       where: first.where,
@@ -197,14 +200,13 @@ function damageOf(
     });
   }
   // Uses the names within the bundle, so that the output does not depend on the input's location.
-  const names: GivenNames = [
-    ...(walDir === undefined ? [] : [[walDir, 'member/wal'] as const]),
-    [`${path}/`, ''],
-    [path, basename(path)],
-  ];
+  const withPartNames = (text: string): string =>
+    (walDir === undefined ? text : text.replaceAll(walDir, 'member/wal'))
+      .replaceAll(`${path}/`, '')
+      .replaceAll(path, basename(path));
   return damage
     .slice(0, DAMAGE_MAX)
-    .map(({ code, message }) => ({ code, message: oneLine(withGivenNames(message, names)) }));
+    .map(({ code, message }) => ({ code, message: oneLine(withPartNames(message)) }));
 }
 
 const LINE_MAX = 1000;

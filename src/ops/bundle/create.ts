@@ -22,8 +22,12 @@ import {
 } from '../../format/archive/writer.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { linkLooseFiles } from '../../input/loose-files.ts';
+import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
+import { DisplayNames } from '../../input/names.ts';
+import { isLockedLevel } from '../../input/operand.ts';
+import { localPathOf } from '../../input/sources.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
-import { levelDatabaseOf, levelLockOf } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import {
@@ -33,9 +37,6 @@ import {
   type ManifestOptions,
 } from './build-manifest.ts';
 import { deliver, type Destination } from './delivery.ts';
-import { errorWithGivenNames } from './given-names.ts';
-import { linkLooseFiles } from '../../input/loose-files.ts';
-import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
 import { assertReadsBack, type ExpectedPart } from './read-back.ts';
 import { copyRunningMember, fetchDatabase } from './running-member.ts';
 
@@ -79,12 +80,11 @@ export async function createBundle(options: CreateOptions, context: Context): Pr
   }
   // Loose files and the directory of a running member are never archives.
   if (path === undefined || more.length > 0 || options.server) return create(options, context);
-  const level = levelDatabaseOf(path);
   // Check the lock now, because opening the input copies the whole LevelDB.
-  if (level !== undefined && isLockedByOther(levelLockOf(level))) throw inUse(path, path);
+  if (isLockedLevel(path)) throw inUse(path, path);
   using input = await openInput(path, options, context);
   if (!options.acceptsDamage) input.assertSound();
-  return await input.finish(create(options, input.context, input));
+  return await input.withDisplayPaths(create(options, input.context, input));
 }
 
 /** Creates the bundle. `opened` is the open input; it is undefined for loose files and for a running member. */
@@ -120,7 +120,9 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
     const written = await deliver(to, content, context);
     return { source, manifest: contents.manifest, container, ...written, tookMs: performance.now() - began };
   } catch (error) {
-    throw errorWithGivenNames(error, linked?.names ?? (server ? [[scratch, source]] : []));
+    const names = linked?.names ?? new DisplayNames();
+    if (server) names.add(scratch, source);
+    throw names.withDisplayPaths(error);
   } finally {
     linked?.remove();
     clear(scratch, context);
@@ -168,8 +170,9 @@ async function copyFrom(
     await fetchDatabase(server, { path: scratch, hasTrailer: true }, context);
     return { path: scratch };
   }
-  const input = recognise(path, { walDir });
-  if (input.memberDir === undefined || input.walDir === undefined) {
+  const local = localPathOf(path);
+  const input = local === undefined ? undefined : recognise(local, { walDir });
+  if (input?.memberDir === undefined || input.walDir === undefined) {
     throw new UsageError('usage.arguments', `${path} is a file, but --endpoints requires a data directory`, {
       hint: 'give the data directory of the server, or no path for its backup alone',
     });

@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
+import { CommandInput } from '../../bytes/work/shell-command.ts';
 import { CorruptError } from '../../errors.ts';
 import type { Write } from '../../format/archive/writer.ts';
 import type { Context } from '../../input/context.ts';
-import { CommandInput } from '../../bytes/work/shell-command.ts';
 
 const BUNDLE_MODE = 0o600;
 

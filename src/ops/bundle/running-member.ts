@@ -13,11 +13,11 @@ import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
 import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
+import type { BundleCut } from '../../input/manifest.ts';
 import { CHANGED, retryIfChanged } from '../../member/changing-files.ts';
 import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { receiveBackup } from '../snapshot/fetch.ts';
-import type { BundleCut } from '../../input/manifest.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;

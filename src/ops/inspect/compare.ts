@@ -45,7 +45,7 @@ export async function compareMembers(paths: readonly string[], context: Context)
     for (const path of paths) inputs.push(await openInput(path, {}, context));
     return await compareOpened(inputs, context);
   } catch (error) {
-    throw inputs.reduce((shown, input) => input.shown(shown), error);
+    throw inputs.reduce((shown, input) => input.withDisplayPaths(shown), error);
   } finally {
     for (const input of inputs) input[Symbol.dispose]();
   }
@@ -53,7 +53,7 @@ export async function compareMembers(paths: readonly string[], context: Context)
 
 async function compareOpened(inputs: readonly OpenedInput[], context: Context): Promise<CompareReport> {
   const members: ComparedMember[] = [];
-  for (const input of inputs) members.push(await input.finish(examineMember(input)));
+  for (const input of inputs) members.push(await input.withDisplayPaths(examineMember(input)));
   const open: OpenMember = (member) => openDatabase(inputs[members.indexOf(member)]!.files.database);
   const clusters = clustersOf(members);
   if (clusters.length > 1) {

@@ -96,7 +96,7 @@ interface RevisionRange {
 /** Measures a backup, a database, or the database of a data directory. */
 export async function measureSpace(path: string, options: DuOptions, context: Context): Promise<SpaceReport> {
   using input = await openInput(path, {}, context);
-  return await input.finish(measureOpened(input, options));
+  return await input.withDisplayPaths(measureOpened(input, options));
 }
 
 /** Like `measureSpace`, for an input that is already open. */

@@ -23,7 +23,7 @@ export interface HashKVOptions {
  */
 export async function hashKV(path: string, options: HashKVOptions, context: Context): Promise<HashKVReport> {
   using input = await openInput(path, {}, context);
-  return await input.finish(hashOpened(input, options));
+  return await input.withDisplayPaths(hashOpened(input, options));
 }
 
 /** Like `hashKV`, for an input that is already open. */

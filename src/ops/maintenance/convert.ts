@@ -68,7 +68,7 @@ interface InputPaths {
 export async function convert(options: ConvertOptions, context: Context): Promise<ConvertReport> {
   using input = await openInput(options.path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.assertSound();
-  return await input.finish(convertOpened(input, options));
+  return await input.withDisplayPaths(convertOpened(input, options));
 }
 
 async function convertOpened(opened: OpenedInput, options: ConvertOptions): Promise<ConvertReport> {

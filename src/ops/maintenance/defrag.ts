@@ -6,9 +6,9 @@ import { dirname, join } from 'node:path';
 import { freeSpace } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
-import { archiveOf } from '../../input/archive.ts';
 import type { Context } from '../../input/context.ts';
-import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
+import { inPlacePathOf } from '../../input/operand.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import { type Defragmented } from './defrag/level.ts';
 import { engineOf } from './rewrite/engines.ts';
@@ -57,11 +57,11 @@ export async function defragment(
   options: DefragOptions,
   context: Context,
 ): Promise<DefragReport> {
-  const path = 'dataDir' in target ? target.dataDir : target.file;
-  if (!('output' in target) && !options.isDryRun) assertPlain(path, 'defrag');
+  const operand = 'dataDir' in target ? target.dataDir : target.file;
+  const path = 'output' in target || options.isDryRun ? operand : inPlacePathOf(operand, 'defrag');
   using input = await openInput(path, { skipsLevelCopy: true }, context);
   input.assertSound();
-  return await input.finish(defragmentOpened(input, target, options));
+  return await input.withDisplayPaths(defragmentOpened(input, target, options));
 }
 
 async function defragmentOpened(
@@ -78,9 +78,7 @@ async function defragmentOpened(
   if (isInPlace) assertDatabase(path);
   using _lock = isInPlace && !isDryRun ? await lockDatabase(path, options, context) : undefined;
   try {
-    const freeBytes = freeSpace(
-      dirname(isInPlace && input.isUnpacked ? archiveOf(input.name)!.path : output),
-    );
+    const freeBytes = freeSpace(dirname(isInPlace ? (input.archivePath ?? output) : output));
     const result = await engineOf(path).defragment({ path, output, isDryRun }, pacer, context);
     return { path, output, ...result, freeBytes, isDryRun, tookMs: performance.now() - began };
   } catch (error) {

@@ -19,6 +19,7 @@ import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
+import { isLocalDirectory } from '../../input/operand.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { readFinalMembers } from '../../member/reader.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
@@ -37,7 +38,6 @@ import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
-import { isDirectory } from '../snapshot/restore/directory.ts';
 import { writeBackup } from '../write-backup.ts';
 import { type EditChanges, makeChanges } from './edit/changes.ts';
 import { checkedSource } from './rewrite/checked-copy.ts';
@@ -103,7 +103,7 @@ export async function editDatabase(
   using input = await openInput(path, options, context);
   input.assertSound();
   const work = editOpened(input, options, file);
-  return await input.finish(
+  return await input.withDisplayPaths(
     work.catch((error: unknown) => Promise.reject(advised(error, path, options.walDir))),
   );
 }
@@ -150,7 +150,7 @@ export function editOutputOf(
 ): OutputFile | undefined {
   if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir ?? path] }, context);
   if (isDryRun) return undefined;
-  if (isDirectory(path)) throw inPlaceError(path, walDir);
+  if (isLocalDirectory(path)) throw inPlaceError(path, walDir);
   throw new UsageError('usage.arguments', 'edit needs --output, or --dry-run');
 }
 

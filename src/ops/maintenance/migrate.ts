@@ -15,7 +15,8 @@ import { CorruptError, type FindingSink, RefusedError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
-import { assertPlain, type OpenedInput, openInput } from '../../input/input.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
+import { inPlacePathOf } from '../../input/operand.ts';
 import { EffectiveWal } from '../../member/effective-wal.ts';
 import { type MigrationPaths, readMember } from '../../member/reader.ts';
 import { readDatabaseSchema } from '../../member/schema-reader.ts';
@@ -70,10 +71,10 @@ export interface MigrateReport {
 /** Migrates a stopped member. On failure the old files are untouched or rolled back. */
 export async function migrate(options: MigrateOptions, context: Context): Promise<MigrateReport> {
   const { dataDir, isDryRun = false } = options;
-  if (!isDryRun) assertPlain(dataDir, 'migrate');
-  using input = await openInput(dataDir, { walDir: options.walDir, skipsLevelCopy: true }, context);
+  const path = isDryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
+  using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.assertSound();
-  return await input.finish(migrateOpened(input, options));
+  return await input.withDisplayPaths(migrateOpened(input, options));
 }
 
 async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promise<MigrateReport> {

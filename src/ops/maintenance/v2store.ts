@@ -34,7 +34,7 @@ export interface V2StoreReport {
 export async function checkV2Store(options: V2StoreOptions, context: Context): Promise<V2StoreReport> {
   using input = await openInput(options.dataDir, options, context);
   input.assertSound();
-  return await input.finish(checkOpened(input));
+  return await input.withDisplayPaths(checkOpened(input));
 }
 
 async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {

@@ -93,7 +93,7 @@ async function inspect(path: string, options: Inspection, context: Context): Pro
 async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
   let verifying: Promise<VerifyReport> | undefined;
   const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
-    (verifying ??= input.finish(verifyOpened(input, { follower })));
+    (verifying ??= input.withDisplayPaths(verifyOpened(input, { follower })));
   // For a running member, `du` reads a copy, which can be older than the file that `verify` reads.
   const tally = new UsageTally(grouping.registryPrefix, async (follower) =>
     input.isLocked() ? undefined : await verify(follower),
@@ -108,7 +108,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
     tally.survey ??
     (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
   const pages = typeof survey === 'string' ? survey : mapOf(survey);
-  return { verified: await input.finish(withRecoveryPlan(verified, input, walDir)), space, pages };
+  return { verified: await input.withDisplayPaths(withRecoveryPlan(verified, input, walDir)), space, pages };
 }
 
 interface Comparison extends Inspection {

@@ -1,12 +1,11 @@
 /** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
-import { type Stats, statSync } from 'node:fs';
+import type { Stats } from 'node:fs';
 import { adviceText } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
-import { archiveOf } from '../../input/archive.ts';
-import { databaseOf } from '../../member/locate.ts';
 import type { SkippedFile } from '../../input/backup-list.ts';
+import { statInput } from '../../input/operand.ts';
 
 /**
  * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,
@@ -58,7 +57,7 @@ export interface BackupSummary {
 /** Reduces a report to the facts that a summary needs, and adds the time and size of the file. */
 export function checkedBackup(report: VerifyReport): CheckedBackup {
   const { path, kind, verdict, facts, findings, cluster } = report;
-  const stat = statBackup(path);
+  const stat = statInput(path);
   const state = stateOf(report, stat);
   const finding = findings.find(countsAsDamage);
   const problem = finding
@@ -86,15 +85,6 @@ function stateOf(report: VerifyReport, stat: Stats | undefined): BackupState {
   if (outcome === 'damage') return 'damaged';
   if (outcome === 'good') return report.cluster?.isSame === false ? 'foreign' : 'good';
   return !stat && report.findings[0]?.code === 'io.not-found' ? 'missing' : 'unchecked';
-}
-
-/** Returns the status of the file, of the archive around it, or of a directory's database. */
-function statBackup(path: string): Stats | undefined {
-  try {
-    return statSync(archiveOf(path)?.path ?? databaseOf(path));
-  } catch {
-    return undefined;
-  }
 }
 
 interface SummaryOptions {

@@ -1,9 +1,9 @@
 /** Writes the file that the node exporter's textfile collector reads. */
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { UsageError } from '../../errors.ts';
+import { listBackups } from '../../input/backup-list.ts';
 import type { Context } from '../../input/context.ts';
 import { assertOutside } from '../output-path.ts';
-import { listBackups } from '../../input/backup-list.ts';
 
 /** The node exporter runs as another user. */
 const MODE = 0o644;

@@ -3,6 +3,7 @@
  * read. All files are staged and verified, then committed with the database last. A failed run leaves nothing.
  */
 import { join } from 'node:path';
+import { isDirectory } from '../../bytes/disk/directory.ts';
 import type { Disk, Owner } from '../../bytes/disk/disk.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
@@ -44,7 +45,6 @@ import {
   afterFailedRecovery,
   assertOptionsApply,
   type DirectoryOptions,
-  isDirectory,
   isInputDamage,
   recoverTemporaryBackup,
 } from './restore/directory.ts';
@@ -110,19 +110,19 @@ export async function restoreSnapshot(
 ): Promise<RestoreReport> {
   const open = options.acceptsLoss ? openDamagedInput : openInput;
   using input = await open(path, { walDir: options.sourceWalDir }, context);
-  return await input.finish(restoreOpened(input, options));
+  return await input.withDisplayPaths(restoreOpened(input, options));
 }
 
 /** Like `restoreSnapshot`, for an input that is already open. */
 export async function restoreOpened(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
   const { path, context } = input;
-  assertOptionsApply(path, options);
+  assertOptionsApply(input, options);
   requestedBump(options);
   const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
   if (!isLenient) input.assertSound();
   for (const { message } of input.damage) context.log.warn({ path }, message);
-  if (isDirectory(path)) recognise(path, input);
-  if (isDirectory(path) || options.until) return await restoreRecovered(input, options);
+  if (input.isDirectory) recognise(path, input);
+  if (input.isDirectory || options.until) return await restoreRecovered(input, options);
   const { dataDir, walDir = dataDir } = firstTargetOf(options.target);
   for (const output of input.level ? [dataDir, walDir] : []) assertOutside(output, input.name);
   try {
@@ -145,10 +145,10 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   const { target } = options;
   const firstTarget = firstTargetOf(target);
   using recovered = await recoverTemporaryBackup(input, { ...options, target: firstTarget });
-  const member = input.isUnpacked || !isDirectory(input.path) ? undefined : input.path;
+  const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =
     options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
-  const original = options.until || isDirectory(input.path) ? input : undefined;
+  const original = options.until || input.isDirectory ? input : undefined;
   const report = await restoreBackup(
     { path: recovered.output, original, members: original && (await readDirectoryMembers(original)) },
     { ...options, owner },
@@ -308,10 +308,9 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
       hasUnconfirmedMembers:
         takesMembers(options) &&
         !plan.members &&
-        facts.version !== undefined &&
         !TRAITS[facts.version].keepsBucketsCurrent &&
         cluster.members.length > 1,
-      isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && isDirectory(plan.original.path),
+      isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && plan.original.isDirectory,
     },
     targetVersion,
     clusterVersion: plan.edits.clusterVersion,

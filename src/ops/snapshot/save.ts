@@ -47,7 +47,7 @@ export interface SaveReport extends MemberReplay, WrittenBackup {
 export async function saveSnapshot(options: SaveOptions, context: Context): Promise<SaveReport> {
   using input = await openInput(options.dataDir, options, context);
   input.assertSound();
-  return await input.finish(saveOpened(input, options));
+  return await input.withDisplayPaths(saveOpened(input, options));
 }
 
 async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDir'>): Promise<SaveReport> {

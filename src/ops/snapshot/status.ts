@@ -46,7 +46,7 @@ export async function snapshotStatus(path: string, context: Context): Promise<St
   const status = statusOf(input).catch(async (error: unknown) => {
     throw await withFileCause(error, input, new Pacer({ signal: context.signal }));
   });
-  return await input.finish(status);
+  return await input.withDisplayPaths(status);
 }
 
 async function statusOf(input: OpenedInput): Promise<StatusReport> {

@@ -1,9 +1,10 @@
 /** `snapshot verify` over all its operands: expands directories of backups, verifies each file, and summarizes. */
 import type { VerifyReport } from '../../check/report.ts';
 import { ToolError } from '../../errors.ts';
-import { type LayerFindingSink, unreadableReport } from '../verdict.ts';
 import { type BackupList, isRemoved, listBackups, type SkippedFile } from '../../input/backup-list.ts';
+import { type LayerFindingSink, unreadableReport } from '../verdict.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
+import type { VerifySnapshotOptions } from './verify.ts';
 
 interface ListedInput {
   path: string;
@@ -19,8 +20,11 @@ interface SeriesOptions {
 }
 
 /** Returns each path with the backups in it, if it is a directory of backups. */
-export function listInputs(paths: readonly string[]): ListedInput[] {
-  return paths.map((path) => ({ path, list: listBackups(path) }));
+export function listInputs(
+  paths: readonly string[],
+  { isCommand, isWalOnly }: VerifySnapshotOptions = {},
+): ListedInput[] {
+  return paths.map((path) => ({ path, list: isCommand || isWalOnly ? undefined : listBackups(path) }));
 }
 
 /** Verifies the inputs in order. A directory without a backup gets a failed report of its own. */

@@ -1,5 +1,4 @@
-/** `snapshot verify`: produces one report for each path. */
-import { isFile } from '../../bytes/disk/directory.ts';
+/** `verify`: produces one report for each input. `bundle verify` and `wal verify` are spellings of it. */
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { assertNotCrlf } from '../../check/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
@@ -7,7 +6,7 @@ import type { ClusterMatch, Layer, VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
 import {
   type LayerFindingSink,
   reportForEngine,
@@ -16,43 +15,51 @@ import {
   withRecoveryPlan,
 } from '../verdict.ts';
 
-export interface VerifySnapshotOptions extends Pick<VerifyOptions, 'follower'> {
+export interface VerifySnapshotOptions
+  extends Pick<VerifyOptions, 'follower'>, Omit<InputOptions, 'skipsLevelCopy'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
-  walDir?: string | undefined;
+  /** Whether to check only the WAL. The input may then be a directory of segments. */
+  isWalOnly?: boolean;
   /** Compares an undamaged input with a cluster. Errors of the server are thrown. */
   compare?: (input: OpenedInput) => Promise<ClusterMatch>;
   /** Receives each finding before the report is returned. */
   onFinding?: (path: string, finding: Finding & { layer: Layer }) => void;
 }
 
-/** Checks one backup, database or directory. Damage is returned in the report, not thrown. */
+/** Checks one backup, database, directory, archive or stream. Damage is returned in the report, not thrown. */
 export async function verifySnapshot(
   path: string,
   options: VerifySnapshotOptions,
   context: Context,
 ): Promise<VerifyReport> {
+  const onFinding: LayerFindingSink = (finding) => options.onFinding?.(path, finding);
   try {
     using input = await openInput(path, options, context);
-    const checked = await input.finish(verifyOpened(input, options));
-    const report = await input.finish(withRecoveryPlan(checked, input, options.walDir));
+    const checked = await input.withDisplayPaths(
+      verifyOpened(input, { ...options, onFinding: (_name, finding) => onFinding(finding) }),
+    );
+    if (options.isWalOnly) return { ...withRecoverCommand(checked, options), path };
+    const report = {
+      ...(await input.withDisplayPaths(withRecoveryPlan(checked, input, options.walDir))),
+      path,
+    };
     if (!options.compare || worstOutcome([report]) !== 'good') return report;
-    return { ...report, cluster: await input.finish(options.compare(input)) };
+    return { ...report, cluster: await input.withDisplayPaths(options.compare(input)) };
   } catch (error) {
     if (error instanceof ToolError && error.code === 'rpc.status') throw error;
-    const report = unreadableReport(path, error, (finding) => options.onFinding?.(path, finding));
-    return withRecoverCommand(report, options);
+    const report = unreadableReport(path, error, onFinding);
+    return withRecoverCommand(report, { path: displayNameOf(path, options), walDir: options.walDir });
   }
 }
 
 /** Like `verifySnapshot`, for an input that is already open. */
 export function verifyOpened(input: OpenedInput, options: VerifySnapshotOptions = {}): Promise<VerifyReport> {
-  const onFinding = input.withDisplayPathsFor<Finding & { layer: Layer }>((finding) =>
+  const onFinding = input.withDisplayPaths<LayerFindingSink>((finding) =>
     options.onFinding?.(input.name, finding),
   );
-  return check(input, options, onFinding).catch((error: unknown) =>
-    unreadableReport(input.name, error, onFinding),
-  );
+  const checking = options.isWalOnly ? checkWalOnly(input, onFinding) : check(input, options, onFinding);
+  return checking.catch((error: unknown) => unreadableReport(input.name, error, onFinding));
 }
 
 async function check(
@@ -64,7 +71,7 @@ async function check(
   const { signal, progress } = input.context;
   const { layers, isQuick = false } = options;
   const hasPages = !isQuick && (layers === undefined || layers.includes('pages'));
-  if (isFile(path)) await assertNotCrlf(input, new Pacer({ signal }));
+  if (input.isFile) await assertNotCrlf(input, new Pacer({ signal }));
   const report = await verify(path, {
     layers,
     isQuick,
@@ -76,6 +83,35 @@ async function check(
     progress: progress?.(`verifying ${name}`),
     onFinding,
     follower: options.follower,
+    checkFacts: await loadFactCheck(input, options),
   });
   return reportForEngine(report, input);
+}
+
+/** Returns the comparison with the manifest of a bundle. The manifest does not describe a WAL from `walDir`. */
+async function loadFactCheck(
+  input: OpenedInput,
+  { layers, isQuick, walDir }: VerifySnapshotOptions,
+): Promise<VerifyOptions['checkFacts']> {
+  const { manifest } = input;
+  if (!manifest || isQuick || walDir !== undefined) return undefined;
+  const { checkFacts, hashFacts } = await import('../../check/manifest-facts.ts');
+  const hasContent = layers?.includes('content') ?? true;
+  return async (facts, sink) =>
+    checkFacts(manifest, { ...facts, ...(hasContent && (await hashFacts(input))) }, sink);
+}
+
+async function checkWalOnly(input: OpenedInput, onFinding: LayerFindingSink): Promise<VerifyReport> {
+  const { verifyWal } = await import('../../check/verify-wal.ts');
+  const { name, path, walDir, databaseCopy, damage } = input;
+  const { signal, progress } = input.context;
+  const options = {
+    walDir,
+    databaseCopy,
+    damage,
+    signal,
+    progress: progress?.(`verifying the WAL of ${name}`),
+    onFinding,
+  };
+  return reportForEngine(await verifyWal(path, options), input);
 }

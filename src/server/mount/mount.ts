@@ -79,7 +79,7 @@ export async function openMountable(
     return { input, database: { ...database, close }, base };
   } catch (error) {
     input[Symbol.dispose]();
-    throw input.shown(advised(error, path, walDir));
+    throw input.withDisplayPaths(advised(error, path, walDir));
   }
 }
 
@@ -108,7 +108,7 @@ export async function startMount(
     return await mount(options, mountable, context);
   } catch (error) {
     mountable.database.close();
-    throw mountable.input.shown(error);
+    throw mountable.input.withDisplayPaths(error);
   }
 }
 
@@ -133,7 +133,10 @@ async function mount(
   const began = performance.now();
   const state = base && (await replayMember(base, { targetVersion: config.emulate, pacer }));
   for (const line of state ? describeReplay(state.replay) : [])
-    log[state?.replay.warnings.includes(line) ? 'warn' : 'info']({ path: target.path }, input.shown(line));
+    log[state?.replay.warnings.includes(line) ? 'warn' : 'info'](
+      { path: target.path },
+      input.withDisplayPaths(line),
+    );
   const last = state?.rows ?? new BoltView(database.source);
   const segments = base?.wal.segments ?? [];
   const hasTerm = last.get('meta', TERM) !== undefined;

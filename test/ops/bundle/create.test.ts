@@ -25,11 +25,11 @@ import { CorruptError, ToolError } from '../../../src/errors.ts';
 import { statusResponse } from '../../../src/format/proto/maintenance-service.ts';
 import { listSegments } from '../../../src/format/wal/reader.ts';
 import { type Context, plainContext } from '../../../src/input/context.ts';
+import { decodeManifest, type Manifest } from '../../../src/input/manifest.ts';
 import { readLogFacts } from '../../../src/member/needed-files.ts';
 import { createBundle, type CreateOptions, type CreateReport } from '../../../src/ops/bundle/create.ts';
-import { decodeManifest, type Manifest } from '../../../src/input/manifest.ts';
-import { verifyBundle } from '../../../src/ops/bundle/verify.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
+import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import { tarGz, untarGz } from '../../support/bundles.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
@@ -180,7 +180,7 @@ test('includes only the last snapshot and the WAL after it', async (t) => {
   const [first, database, snap, segment, ...rest] = await untarGz(packed);
   const mixed = join(folder, 'mixed.tar.gz');
   writeFileSync(mixed, await tarGz([first!, segment!, database!, snap!, ...rest]));
-  assert.equal((await verifyBundle(mixed, {}, hasty())).verdict, 'GOOD');
+  assert.equal((await verifySnapshot(mixed, {}, hasty())).verdict, 'GOOD');
   const unpackedDir = join(folder, 'member.tar.gz.unpacked');
   const again = await openAt(unpackedDir, { disk: hastyDisk() });
   assert.equal(again.applier.consistentIndex >= manifest.log!.lastIndex, true);
@@ -194,7 +194,7 @@ test('bundles a member without keys', async (t) => {
   const output = join(folder, 'x.tar.gz');
   const { manifest } = await bundle(dataDir, output);
   assert.deepEqual([manifest.revision, manifest.hashKv?.revision], [0, 1]);
-  const { verdict, findings } = await verifyBundle(output, {}, hasty());
+  const { verdict, findings } = await verifySnapshot(output, {}, hasty());
   assert.equal(verdict, 'GOOD', JSON.stringify(findings));
 });
 

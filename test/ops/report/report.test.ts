@@ -87,7 +87,11 @@ for (const [name, path] of Object.entries(INPUTS)) {
     }>('snapshot', 'verify', path);
     assert.ok(html.includes(`<strong>${verified.verdict}</strong>`));
     for (const fact of ['revision', 'keys', 'records', 'leases', 'members'])
-      assert.ok(html.includes(`<dt>${fact}</dt><dd><data value="${verified.facts[fact]}">`), fact);
+      assert.equal(
+        new RegExp(`<dt>${fact}</dt><dd><data value="(\\d+)">`).exec(html)?.[1],
+        verified.facts[fact]?.toString(),
+        fact,
+      );
     assert.deepEqual(
       Array.from(html.matchAll(/<div><code>([^<]+)/g), ([, code]) => code!).sort(),
       verified.findings.map(({ code }) => code).sort(),

@@ -1,8 +1,8 @@
 /** Formats the report of `bundle create`. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
-import type { CreateReport } from '../../../ops/bundle/create.ts';
 import type { Manifest } from '../../../input/manifest.ts';
+import type { CreateReport } from '../../../ops/bundle/create.ts';
 import type { ReportEntry } from '../../print/report.ts';
 
 const LABEL_WIDTH = 11;

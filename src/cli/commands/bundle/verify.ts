@@ -1,12 +1,11 @@
-/** The `bundle verify` command. */
-import { worstOutcome } from '../../../check/outcome.ts';
+/** The `bundle verify` command: a spelling of `verify` with flags for a command and for the limits on archives. */
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
-import { verdictPrinter } from '../../print/verdicts.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { runVerify } from '../snapshot/verify.ts';
 
 const FLAGS = {
   layers: SHARED_FLAGS.layers,
@@ -25,6 +24,7 @@ const FLAGS = {
     text: 'Reject a higher compression ratio beyond the first GiB (default: 250)',
   },
   'max-entries': { kind: 'integer', min: 1, text: 'Reject archives with more entries (default: 20,000)' },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
   json: SHARED_FLAGS.json,
 } as const satisfies Flags;
 
@@ -34,7 +34,7 @@ export const verify = defineCommand({
   name: 'bundle verify',
   summary: 'Verify a bundle, or an archive that contains a backup',
   detail:
-    'Detects .gz, .tar, .tar.gz and .zip by content. Unpacks the archive to TMPDIR, checks its manifest if there is one, and runs snapshot verify on each database. A truncated download is reported separately from other damage. Exits with 3 if anything is damaged.',
+    'Runs snapshot verify, with flags for archives. Detects .gz, .tar, .tar.gz and .zip by content. Unpacks the archive to TMPDIR and checks its manifest if there is one. A truncated download is reported separately from other damage. Exits with 3 if anything is damaged.',
   operands: { usage: '<file|->', min: 0, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -45,7 +45,7 @@ export const verify = defineCommand({
   run,
 });
 
-async function run(call: VerifyCall): Promise<ExitStatus> {
+function run(call: VerifyCall): Promise<ExitStatus> {
   const { flags, operands } = call;
   const { 'from-command': command } = flags;
   if ((command === undefined) === (operands.length === 0)) {
@@ -57,13 +57,11 @@ async function run(call: VerifyCall): Promise<ExitStatus> {
     ...(flags['max-ratio'] === undefined ? {} : { ratioMax: flags['max-ratio'] }),
     ...(flags['max-entries'] === undefined ? {} : { entriesMax: flags['max-entries'] }),
   };
-  const options = { layers: readLayers(flags.layers), command, limits };
-  const { verifyBundle } = await import('../../../ops/bundle/verify.ts');
-  const printer = verdictPrinter(call, flags.json);
-  const context = await call.context();
-  for (const path of command === undefined ? operands : [command]) {
-    const onFinding = printer.begin(path);
-    printer.add(await verifyBundle(path, { ...options, onFinding }, context));
-  }
-  return worstOutcome(printer.end());
+  const options = {
+    layers: readLayers(flags.layers),
+    walDir: flags['wal-dir'],
+    isCommand: command !== undefined,
+    limits,
+  };
+  return runVerify({ ...call, operands: command === undefined ? operands : [command] }, options);
 }

@@ -1,7 +1,7 @@
 /** The `kv restore` command. */
-import { statSync } from 'node:fs';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
+import { isLocalDirectory } from '../../../input/operand.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -124,8 +124,7 @@ function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview:
   }
   // A member can advance between the two runs.
   const isLatest = flags.rev === 0 && flags.until === undefined;
-  if (isLatest && statSync(path, { throwIfNoEntry: false })?.isDirectory())
-    values.set('rev', String(preview.sourceRevision));
+  if (isLatest && isLocalDirectory(path)) values.set('rev', String(preview.sourceRevision));
   if (flags.if === 'any')
     notes.push(`${flagText('if')} any also overwrites every change since this preview.`);
   const previewRevision = flags.if === 'any' ? undefined : (flags['preview-rev'] ?? preview.clusterRevision);

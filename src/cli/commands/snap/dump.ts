@@ -30,7 +30,8 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const { openInput } = await import('../../../input/input.ts');
   using input = await openInput(path, { skipsLevelCopy: true }, await call.context());
   input.damage.forEach(damage.sink);
-  const report = input.finishSync(() => dumpSnap(input.path, input.withDisplayPathsFor(damage.sink)));
+  const dump = async () => dumpSnap(input.path, input.withDisplayPaths(damage.sink));
+  const report = await input.withDisplayPaths(dump());
   const format = call.flags['write-out'];
   if (format === 'simple') for (const line of snapLines(path, report)) writeBuffered(line);
   else if (format === 'json' || format === 'jsonl') writeBuffered(`${encodeJson(snapJson(path, report))}\n`);

@@ -1,11 +1,10 @@
 /** The `snapshot verify` command. */
-import { dirname, resolve } from 'node:path';
-import { isFile } from '../../../bytes/disk/directory.ts';
 import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { UsageError } from '../../../errors.ts';
+import { locationOf } from '../../../input/operand.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
-import type { verifySnapshot } from '../../../ops/snapshot/verify.ts';
+import type { verifySnapshot, VerifySnapshotOptions } from '../../../ops/snapshot/verify.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
@@ -38,7 +37,10 @@ const FLAGS = {
   endpoints: { kind: 'list', text: 'Compare with the cluster of this running member, http://host:port' },
 } as const satisfies Flags;
 
-type VerifyCall = CommandCall<typeof FLAGS>;
+/** A call of any spelling of `verify`. Only `snapshot verify` has the flags of a summary. */
+type VerifyCall = CommandCall<Pick<typeof FLAGS, 'json'>> & {
+  flags: Partial<Pick<CommandCall<typeof FLAGS>['flags'], 'summary' | 'max-age' | 'output'>>;
+};
 
 export const verify = defineCommand({
   name: 'snapshot verify',
@@ -59,16 +61,26 @@ export const verify = defineCommand({
   run,
 });
 
-async function run(call: VerifyCall): Promise<ExitStatus> {
-  const { flags, operands } = call;
+function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
+  const { flags } = call;
   // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
   const server = flags.endpoints.length > 0 ? askedCluster(flags, call.environment) : undefined;
   const options = { layers: readLayers(flags.layers), isQuick: flags.quick, walDir: flags['wal-dir'] };
+  return runVerify(call, options, server);
+}
+
+/** Verifies the operands and prints the reports. `bundle verify` and `wal verify` call it with their own options. */
+export async function runVerify(
+  call: VerifyCall,
+  options: VerifySnapshotOptions,
+  server?: EndpointOptions,
+): Promise<ExitStatus> {
+  const { flags, operands } = call;
   const format = readFormat(call);
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
   file?.assertMetricsPath(flags.output!, operands);
   const { listInputs, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
-  const inputs = listInputs(operands);
+  const inputs = listInputs(operands, options);
   const hasDirectory = inputs.some(({ list }) => list !== undefined);
   const printer =
     flags.summary || format === 'prometheus' ? undefined : verdictPrinter(call, flags.json, hasDirectory);
@@ -129,7 +141,7 @@ function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
 
 /** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
 function metricsOf({ operands }: VerifyCall, summary: BackupSummary): string {
-  const directories = new Set(operands.map((path) => resolve(isFile(path) ? dirname(path) : path)));
+  const directories = new Set(operands.map(locationOf));
   return backupMetrics(summary, [...directories].sort().join(','));
 }
 

@@ -34,12 +34,9 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const { explainOffset } = await import('../../../ops/inspect/wal/explain.ts');
   const { openInput } = await import('../../../input/input.ts');
   using input = await openInput(path, { skipsLevelCopy: true }, await call.context());
+  const explain = async () => explainOffset(input.path, offset);
   input.damage.forEach(damage.sink);
-  const ending = show(
-    call,
-    list,
-    input.finishSync(() => explainOffset(input.path, offset)),
-  );
+  const ending = show(call, list, await input.withDisplayPaths(explain()));
   const own = damage.finish(path, '');
   return ending === 'good' ? own : ending;
 }

@@ -1,10 +1,8 @@
-/** The `wal verify` command. */
-import { worstOutcome } from '../../../check/outcome.ts';
-import { type CommandCall, defineCommand } from '../../command.ts';
-import type { ExitStatus } from '../../exit.ts';
+/** The `wal verify` command: a spelling of `verify` that checks only the WAL. */
+import { defineCommand } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { verdictPrinter } from '../../print/verdicts.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { runVerify } from '../snapshot/verify.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],
@@ -22,17 +20,5 @@ export const verify = defineCommand({
     ['wal verify /var/lib/etcd', 'verify the WAL of a stopped member'],
     ['wal verify /wal', 'verify a WAL on a separate disk'],
   ],
-  run,
+  run: (call) => runVerify(call, { isWalOnly: true, walDir: call.flags['wal-dir'] }),
 });
-
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const walDir = call.flags['wal-dir'];
-  const { verifyLogOf } = await import('../../../ops/inspect/wal/verify.ts');
-  const printer = verdictPrinter(call, call.flags.json);
-  const context = await call.context();
-  for (const path of call.operands) {
-    const onFinding = printer.begin(path);
-    printer.add(await verifyLogOf(path, { walDir, onFinding }, context));
-  }
-  return worstOutcome(printer.end());
-}

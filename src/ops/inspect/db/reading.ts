@@ -37,8 +37,8 @@ export async function readDatabase<T>(
   read: (reading: Reading) => Promise<T> | T,
 ): Promise<T> {
   using input = await openInput(path, {}, context);
-  return await input.finish(
-    readOpenedDatabase(input, { ...options, report: input.withDisplayPathsFor(options.report) }, read),
+  return await input.withDisplayPaths(
+    readOpenedDatabase(input, { ...options, report: input.withDisplayPaths(options.report) }, read),
   );
 }
 

@@ -1,9 +1,9 @@
 /** Opens the two states of a comparison. If both are revisions of one file, the file is opened and read once. */
-import { existsSync, realpathSync } from 'node:fs';
 import { prefixEnd } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { type ErrorCode, type FindingSink, ToolError, UsageError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
+import { existsLocally, isSameInput } from '../../../input/operand.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { assertHeldRevision } from '../../../store/mvcc/held-revision.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
@@ -34,7 +34,7 @@ export type UseSides<T> = (before: Side, after: Side, keys: KeyPairs) => Promise
 export async function readSides<T>(options: SidesOptions, context: Context, use: UseSides<T>): Promise<T> {
   const [before, after] = [placeOf(options.before), placeOf(options.after)];
   const readingOf = (state: State): DiffReading => readingFor(state, options.prefix, context);
-  if (isSamePath(before.path, after.path) && !before.until && !after.until)
+  if (isSameInput(before.path, after.path) && !before.until && !after.until)
     return await readRevisions(before, after, { readingOf, context, use });
   return await readPlace(before, context, (old) =>
     readPlace(after, context, (now) =>
@@ -58,12 +58,9 @@ function placeOf({ name, ...options }: SideOptions): Place {
 
 /** Splits a side's name into path and revision. Revision 0 means the newest. */
 export function parseSide(name: string): { path: string; revision: number } {
-  const [, path = name, revision = '0'] = (existsSync(name) ? undefined : /^(.+)@(\d+)$/s.exec(name)) ?? [];
+  const [, path = name, revision = '0'] =
+    (existsLocally(name) ? undefined : /^(.+)@(\d+)$/s.exec(name)) ?? [];
   return { path, revision: Number(revision) };
-}
-
-function isSamePath(a: string, b: string): boolean {
-  return existsSync(a) && existsSync(b) && realpathSync(a) === realpathSync(b);
 }
 
 async function readPlace<T>(place: Place, context: Context, read: (state: State) => Promise<T>): Promise<T> {

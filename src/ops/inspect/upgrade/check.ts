@@ -61,7 +61,7 @@ export async function checkUpgrade(
   context: Context,
 ): Promise<UpgradeReport> {
   using input = await openInput(path, options, context);
-  return await input.finish(checkOpened(input, options));
+  return await input.withDisplayPaths(checkOpened(input, options));
 }
 
 const levelObstacle = (path: string): Finding => ({

@@ -74,8 +74,8 @@ export async function dumpEntries(
 ): Promise<void> {
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.damage.forEach(options.findings);
-  const findings = input.withDisplayPathsFor(options.findings);
-  await input.finish(visitEntries(input, { ...options, findings }, visitor));
+  const findings = input.withDisplayPaths(options.findings);
+  await input.withDisplayPaths(visitEntries(input, { ...options, findings }, visitor));
 }
 
 async function visitEntries(
@@ -158,8 +158,8 @@ export async function dumpRecords(
 ): Promise<boolean> {
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.damage.forEach(options.findings);
-  const findings = input.withDisplayPathsFor(options.findings);
-  return await input.finish(visitRecords(input, { ...options, findings }, visit));
+  const findings = input.withDisplayPaths(options.findings);
+  return await input.withDisplayPaths(visitRecords(input, { ...options, findings }, visit));
 }
 
 async function visitRecords(
@@ -180,7 +180,7 @@ async function visitRecords(
     const content = recordContent(record);
     const index = entryIndexOf(content);
     const isWanted = index === undefined || (index >= startIndex && index < endIndex);
-    return isWanted ? visit({ record, content, at: input.shown(at), number, lastIndex }) : true;
+    return isWanted ? visit({ record, content, at: input.withDisplayPaths(at), number, lastIndex }) : true;
   });
   return end?.verdict !== 'torn' && end?.verdict !== 'corrupt';
 }

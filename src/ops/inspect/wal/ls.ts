@@ -61,7 +61,7 @@ interface ListOptions {
 export async function listWal(path: string, options: ListOptions, context: Context): Promise<WalReport> {
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
   input.damage.forEach(options.findings);
-  return await input.finish(listOpened(input, input.withDisplayPathsFor(options.findings)));
+  return await input.withDisplayPaths(listOpened(input, input.withDisplayPaths(options.findings)));
 }
 
 async function listOpened(input: OpenedInput, findings: FindingSink): Promise<WalReport> {

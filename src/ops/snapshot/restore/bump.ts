@@ -82,7 +82,7 @@ async function readOldDirectory(path: string, context: Context): Promise<OldRevi
     throw new RefusedError('lock.held', `cannot read the last revision of ${path}: etcd is running on it`, {
       hint: 'stop etcd on every host first',
     });
-  return await input.finish(readOldRevision(input));
+  return await input.withDisplayPaths(readOldRevision(input));
 }
 
 /** Trusts only an undamaged input. A recovery finds what is left of any other. */

@@ -1,5 +1,5 @@
 /** Restores from a stopped member or a damaged file, through a recovered backup next to the target. */
-import { existsSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { listNames, nearestExisting } from '../../../bytes/disk/directory.ts';
@@ -14,15 +14,6 @@ import { describeLosses } from '../../recover-summary.ts';
 import type { RecoverReport } from '../../recover.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
-/** Returns whether `path` is a directory. Returns false on error; opening the path reports that error later. */
-export function isDirectory(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return false;
-  }
-}
-
 /** The options of a restore that affect the recovery of its input. */
 export interface DirectoryOptions extends RecoveryOptions {
   /** WAL directory of the input, if it is outside its data directory. */
@@ -34,14 +25,14 @@ export interface DirectoryOptions extends RecoveryOptions {
 }
 
 /** Throws `UsageError` if an option for directories is given with a file. */
-export function assertOptionsApply(path: string, options: DirectoryOptions): void {
+export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: DirectoryOptions): void {
   const flags = {
     '--ignore-cluster-id': options.isClusterIdIgnored,
     '--source-wal-dir': options.sourceWalDir !== undefined,
     '--keep-tail': options.keepsTail,
   };
   const [flag] = Object.entries(flags).find(([, isSet]) => isSet) ?? [];
-  if (flag === undefined || isDirectory(path)) return;
+  if (flag === undefined || isDirectory) return;
   throw new UsageError('usage.arguments', `${flag} requires a data directory, but ${path} is not one`);
 }
 
@@ -60,7 +51,7 @@ export async function recoverTemporaryBackup(
   const output = temporaryPath(join(folder, basename(resolve(target.dataDir))));
   const remove = (): void => removeBackup(output, context);
   try {
-    if (!acceptsLoss && isDirectory(input.path)) input.assertSound();
+    if (!acceptsLoss && input.isDirectory) input.assertSound();
     const { recoverOpened } = await import('../../recover.ts');
     const report = await recoverOpened([input], { ...options, output }, context, (plan) => {
       if (!plan.isComplete && !acceptsLoss) throw lossError(plan, input, walDir);
@@ -93,7 +84,7 @@ export function afterFailedRecovery(damage: unknown, failure: unknown): unknown 
 function lossError(plan: RecoverReport, input: OpenedInput, walDir: string | undefined): RefusedError {
   const [first, ...more] = describeLosses(plan);
   const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
-  const isWalMissing = isDirectory(input.path) && listNames(input.walFiles.walDir).length === 0;
+  const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
     : `${recoverCommand(input.name, walDir)} shows all losses`;

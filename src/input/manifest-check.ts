@@ -1,0 +1,110 @@
+/** Compares the unpacked parts of a bundle with its manifest. */
+import { join } from 'node:path';
+import { openFile, readAt } from '../bytes/disk/source.ts';
+import { startSha256 } from '../bytes/hash/sha256.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { type FindingSink, findingOf, ToolError } from '../errors.ts';
+import type { Contents } from './contents.ts';
+import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
+
+export const REFETCH_HINT = 'fetch the bundle again from its source';
+
+interface UnpackedParts {
+  /** Path of the archive, for findings. */
+  archive: string;
+  directory: string;
+  contents: Contents;
+  /** Size of each unpacked part in bytes, by name. */
+  sizes: ReadonlyMap<string, number>;
+  /** Whether the archive was read without an error. */
+  isWhole: boolean;
+}
+
+/**
+ * Reports an invalid manifest, and missing, extra and modified parts among the requested ones. Returns the manifest,
+ * or undefined if there is no valid one.
+ */
+export async function checkBundle(
+  parts: UnpackedParts,
+  sink: FindingSink,
+  signal: AbortSignal | undefined,
+): Promise<Manifest | undefined> {
+  // Unpacking stops at a second database, so the parts are incomplete.
+  if (!parts.sizes.has(MANIFEST_NAME) || parts.contents.isAmbiguous) return undefined;
+  const manifest = readManifest(join(parts.directory, MANIFEST_NAME), sink);
+  if (!manifest) return undefined;
+  await checkParts(manifest, parts, sink, signal);
+  for (const { code, message } of manifest.damage) {
+    sink({
+      code: 'bundle.manifest',
+      severity: isGone(code) ? 'lossy' : 'note',
+      where: { file: MANIFEST_NAME },
+      message: `the input was damaged when it was bundled: ${code}: ${message}`,
+    });
+  }
+  return manifest;
+}
+
+function readManifest(path: string, sink: FindingSink): Manifest | undefined {
+  using source = openFile(path);
+  // An oversized manifest is cut off one byte after the limit, so it remains invalid.
+  const bytes = readAt(source, 0, Math.min(source.size, MANIFEST_SIZE_MAX + 1));
+  if (isForeign(bytes)) return undefined;
+  try {
+    return decodeManifest(bytes);
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    sink(findingOf(error));
+    return undefined;
+  }
+}
+
+/** Returns whether the bytes are the `manifest.json` of another program: valid JSON without our own fields. */
+function isForeign(bytes: Uint8Array): boolean {
+  try {
+    const fields = Object.keys(JSON.parse(Buffer.from(bytes).toString()) as object);
+    return !fields.includes('madeWith') && !fields.includes('takenAt');
+  } catch {
+    return false;
+  }
+}
+
+async function checkParts(
+  manifest: Manifest,
+  { archive, directory, contents, sizes, isWhole }: UnpackedParts,
+  sink: FindingSink,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const found = (name: string, problem: string): void =>
+    sink({
+      code: 'bundle.part',
+      severity: 'lossy',
+      where: { file: archive },
+      message: `${name} ${problem}`,
+      hint: REFETCH_HINT,
+    });
+  const unlisted = new Set(sizes.keys());
+  unlisted.delete(MANIFEST_NAME);
+  for (const { name, sizeBytes, sha256 } of manifest.parts) {
+    if (!contents.isWanted(name)) continue;
+    unlisted.delete(name);
+    const size = sizes.get(name);
+    // A read error explains a missing or short part, and has been reported.
+    if (size !== sizeBytes && !isWhole) continue;
+    if (size === undefined) found(name, 'is in the manifest, but missing from the archive');
+    else if (size !== sizeBytes) found(name, `has ${size} bytes, but the manifest says ${sizeBytes}`);
+    else {
+      new Pacer({ signal }).check();
+      const digest = await startSha256({ path: join(directory, name), length: size }).result;
+      const actual = Buffer.from(digest).toString('hex');
+      if (actual !== sha256) found(name, `is not what was bundled: its SHA-256 is ${actual}, not ${sha256}`);
+    }
+  }
+  for (const name of unlisted) found(name, 'is not in the manifest');
+}
+
+/**
+ * Returns whether a damage code refers to the original archive or LevelDB. Damage of that kind is not copied into the
+ * bundle, so verifying the parts cannot find it again.
+ */
+const isGone = (code: string): boolean => /^(bundle|level)\./.test(code);

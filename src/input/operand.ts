@@ -1,0 +1,63 @@
+/** Answers questions about an operand without opening it. A stream has none of the properties of a local file. */
+import { existsSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { isDirectory, isFile } from '../bytes/disk/directory.ts';
+import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { RefusedError } from '../errors.ts';
+import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
+import { archiveOf } from './archive.ts';
+import { localPathOf, streamSourceOf } from './sources.ts';
+
+/** Returns whether the operand names an existing local file or directory. */
+export function existsLocally(operand: string): boolean {
+  const path = localPathOf(operand);
+  return path !== undefined && existsSync(path);
+}
+
+export function isLocalDirectory(operand: string): boolean {
+  const path = localPathOf(operand);
+  return path !== undefined && isDirectory(path);
+}
+
+/** Returns whether two operands name the same existing file or directory, or the same stream. */
+export function isSameInput(a: string, b: string): boolean {
+  if (streamSourceOf(a)) return a === b;
+  return existsLocally(a) && existsLocally(b) && realpathSync(a) === realpathSync(b);
+}
+
+/** Returns whether the operand is a LevelDB that another process has locked. */
+export function isLockedLevel(operand: string): boolean {
+  const level = streamSourceOf(operand) ? undefined : levelDatabaseOf(operand);
+  return level !== undefined && isLockedByOther(levelLockOf(level));
+}
+
+/** Returns the status of the file, of the archive around it, or of a directory's database. Never throws. */
+export function statInput(operand: string): Stats | undefined {
+  const path = localPathOf(operand);
+  try {
+    return path === undefined ? undefined : statSync(archiveOf(path)?.path ?? databaseOf(path));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the absolute path of a directory, or of the directory around a file. A stream keeps its operand. */
+export function locationOf(operand: string): string {
+  const path = localPathOf(operand);
+  if (path === undefined) return operand;
+  return resolve(isFile(path) ? dirname(path) : path);
+}
+
+/**
+ * Returns the local path for an operation that changes its input. Throws `RefusedError` for an archive or a stream.
+ * `doing` is the name of the operation.
+ */
+export function inPlacePathOf(operand: string, doing: string): string {
+  const stream = streamSourceOf(operand);
+  if (!stream && !archiveOf(operand)) return operand;
+  const what = stream ? `${stream.label} is a stream` : `${operand} is an archive`;
+  throw new RefusedError('kind.packed', `${what}, and ${doing} changes files in place`, {
+    where: { file: operand },
+    hint: stream ? 'write it to a file first' : 'unpack it first',
+  });
+}

@@ -1,0 +1,43 @@
+/**
+ * The sources of an input. An operand is a local path unless a row of `STREAM_SOURCES` claims it. A stream is read
+ * once, into a temporary directory, with the limits on archives. A new source, such as a URL, is one more row.
+ */
+import type { Context } from './context.ts';
+
+export interface SourceOptions {
+  /** Whether the operand is a shell command whose output is the input. */
+  isCommand?: boolean | undefined;
+}
+
+export interface StreamSource {
+  /** Name of the stream in messages. */
+  label: string;
+  matches(operand: string, options: SourceOptions): boolean;
+  /** Returns the bytes of the input. Ending the iteration releases the source. */
+  open(operand: string, context: Context): Promise<AsyncIterable<Uint8Array>>;
+}
+
+/** The first matching row applies. Each row loads its code on demand. */
+const STREAM_SOURCES: readonly StreamSource[] = [
+  {
+    label: 'the output of the command',
+    matches: (_operand, { isCommand }) => isCommand === true,
+    open: async (command, { signal }) =>
+      (await import('../bytes/work/shell-command.ts')).commandOutput(command, { signal }),
+  },
+  {
+    label: 'standard input',
+    matches: (operand) => operand === '-',
+    open: async (_operand, { signal }) => (await import('../bytes/disk/chunks.ts')).stdinChunks({ signal }),
+  },
+];
+
+/** Returns the source of a stream, or undefined if the operand is a local path. */
+export function streamSourceOf(operand: string, options: SourceOptions = {}): StreamSource | undefined {
+  return STREAM_SOURCES.find((source) => source.matches(operand, options));
+}
+
+/** Returns the local path that an operand names, or undefined for a stream. */
+export function localPathOf(operand: string, options: SourceOptions = {}): string | undefined {
+  return streamSourceOf(operand, options) ? undefined : operand;
+}
