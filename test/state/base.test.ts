@@ -296,6 +296,7 @@ test('a file with a lost page: kv get names the lost revisions, and serve exits 
 test('the planner of recover chooses the same base for one member', async (t) => {
   const { member, older, newer } = await twoCommits(t);
   const rootless = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
+  member.apply(put('after'));
   const receiving = await member.directory({ database: older, firstIndex: 33 });
   writeFileSync(join(dirname(databasePath(receiving)), receivedName(32)), newer);
   const directories: Record<BaseKind, string> = {
