@@ -4,7 +4,7 @@ import type { WarningLog } from '../bytes/disk/staging.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
-import { type Member } from '../format/proto/member-json.ts';
+import type { V2Store } from '../format/snap/v2store.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { EffectiveWal } from './effective-wal.ts';
@@ -74,14 +74,15 @@ export async function readBeside(
 }
 
 /**
- * Returns the members after the last entry of the WAL, according to raft's own files. Returns undefined if the input
- * has no such files, or they are unreadable. A restore by etcdutl or etcd 3.4 leaves former members in the database.
+ * Returns the members and the removed members after the last entry of the WAL, according to raft's own files. Returns
+ * undefined if the input has no such files, or they are unreadable. A restore by etcdutl or etcd 3.4 leaves former
+ * members in the database.
  */
-export async function readFinalMembers(
+export async function readFinalCluster(
   schema: SchemaState,
   { memberDir, walDir }: Pick<InputPaths, 'memberDir' | 'walDir'>,
   pacer: Pacer,
-): Promise<Member[] | undefined> {
+): Promise<V2Store | undefined> {
   if (memberDir === undefined || walDir === undefined) return undefined;
   try {
     const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
@@ -89,7 +90,7 @@ export async function readFinalMembers(
     const tail = { after: schema.consistentIndex ?? 0, upTo: state.lastIndex };
     // The learner limit has been a flag since etcd 3.6.
     const limit = schema.storageVersion === undefined ? {} : { learnersMax: Infinity };
-    return replayMembership(clusterOf(state), state.log.events, { ...tail, ...limit }).members;
+    return replayMembership(clusterOf(state), state.log.events, { ...tail, ...limit });
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     return undefined;

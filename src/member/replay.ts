@@ -42,6 +42,8 @@ export interface Replay {
   rejected: RejectedEntry[];
   /** Requests that this version applies at a replay, but that the running member may have rejected. */
   ambiguous: RejectedEntry[];
+  /** Requests that were rejected, but that a member of an earlier patch release has applied. */
+  disputed: RejectedEntry[];
   /** Index of the last WAL entry. Entries after `to` are not known to be committed. */
   lastIndex: number;
   revisionBefore: number;
@@ -105,14 +107,16 @@ export async function replayEntries(
   const counts: Replay['counts'] = new Map();
   const rejected: RejectedEntry[] = [];
   const ambiguous: RejectedEntry[] = [];
+  const disputed: RejectedEntry[] = [];
   for (const entry of select(applier)) {
     const { index, at } = entry;
     try {
-      const { what, rejection, bypassed, compaction } = applier.apply(entry, at, rules);
+      const { what, rejection, bypassed, isDisputed, compaction } = applier.apply(entry, at, rules);
       if (!keepsHistory) compaction?.finish();
       counts.set(what, (counts.get(what) ?? 0) + 1);
       if (rejection && !READ_ONLY_REQUESTS.includes(what))
         rejected.push({ index, what, reason: rejection.message });
+      if (isDisputed) disputed.push({ index, what, reason: rejection!.message });
       if (bypassed && !READ_ONLY_REQUESTS.includes(what))
         ambiguous.push({ index, what, reason: bypassed.message });
     } catch (error) {
@@ -123,7 +127,7 @@ export async function replayEntries(
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
   const to = applier.consistentIndex;
-  return { from, to, counts, rejected, ambiguous, revisionBefore, revision: keys.revision };
+  return { from, to, counts, rejected, ambiguous, disputed, revisionBefore, revision: keys.revision };
 }
 
 /**

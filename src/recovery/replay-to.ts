@@ -3,7 +3,7 @@ import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../member/replay.ts';
-import { describeAmbiguous } from '../state/member-replay.ts';
+import { describeAmbiguous, describeDisputed } from '../state/member-replay.ts';
 import { resolveUntil } from '../state/until.ts';
 import type { Applier } from '../store/apply/applier.ts';
 import type { Pair } from '../store/backend/backend.ts';
@@ -93,7 +93,9 @@ export async function replayTo(
   };
   const isContinued = point !== undefined && !isAtGoal() && wal.continues(point);
   const replay = isContinued ? await replayEntries(rows, select, options) : undefined;
-  const warnings = replay ? describeAmbiguous(replay, targetVersion) : [];
+  const disputed = replay && describeDisputed(replay);
+  if (disputed) losses.push({ kind: 'later-writes', message: disputed });
+  const warnings = replay ? describeAmbiguous({ ...replay, disputed: [] }, targetVersion) : [];
   return { base, rows, revision, point, replay, isAtGoal: isAtGoal(), losses, warnings };
 }
 

@@ -66,14 +66,29 @@ export async function replayMember(
   return { rows, replay: { ...replay, base: kind, loss: base.loss, skippedWriteCount, warnings } };
 }
 
-/** Returns a warning if the replay applied requests whose outcome depends on the etcd version. */
-export function describeAmbiguous({ ambiguous }: Pick<Replay, 'ambiguous'>, version: Version): string[] {
-  const [first] = ambiguous;
-  if (!first) return [];
-  return [
-    `like etcd ${version}, the replay applied ${plural(ambiguous.length, 'request')} that the running member may have rejected, first entry ${first.index} (${first.reason})`,
-  ];
+/** Returns warnings on the requests whose outcome depends on the etcd release. */
+export function describeAmbiguous(
+  replay: Pick<Replay, 'ambiguous' | 'disputed'>,
+  version: Version,
+): string[] {
+  const [first] = replay.ambiguous;
+  const applied =
+    first &&
+    `like etcd ${version}, the replay applied ${plural(replay.ambiguous.length, 'request')} that the running member may have rejected, first entry ${first.index} (${first.reason})`;
+  return [applied, describeDisputed(replay)].filter((warning) => warning !== undefined);
 }
+
+/** Returns a sentence on the rejected requests that the member may have applied, if there are any. */
+export function describeDisputed({ disputed }: Pick<Replay, 'disputed'>): string | undefined {
+  const [first] = disputed;
+  return (
+    first &&
+    `the replay rejected ${plural(disputed.length, 'transaction')} that earlier patch releases of etcd apply, first entry ${first.index} (${first.reason})`
+  );
+}
+
+/** The way to learn the outcome of disputed requests. */
+export const DISPUTED_REMEDY = 'start and stop the member, so that its own etcd applies the WAL';
 
 /** Names of the bases in messages. */
 export const BASE_NAMES: Record<BaseKind, string> = {

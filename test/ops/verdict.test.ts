@@ -67,7 +67,7 @@ test('advises to unpack an oversized archive before the recovery', async (t) => 
 
 test('names the damaged one of several backups in an archive', async (t) => {
   const { path, folder } = fileOf(t, tarOf({ 'a.db': BACKUP, 'b.db': WRONG_DIGEST }));
-  assert.ok((await verifySnapshot(path, {}, context)).adviceText(next).endsWith(`'${path}/b.db'`));
+  assert.ok(adviceText((await verifySnapshot(path, {}, context)).next).endsWith(`'${path}/b.db'`));
   const { findings, next } = await verifySnapshot(`${path}/b.db`, {}, context);
   assert.ok(findings[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
   runPrinted(adviceText(next), folder, 3);

@@ -47,7 +47,7 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   });
   // A rejected request has no certain outcome, because etcd changed its permission checks in patch releases.
   const hasDenials = replay.counts.has('authEnable') && replay.rejected.length > 0;
-  if (replay.ambiguous.length > 0 || hasDenials) return false;
+  if (replay.ambiguous.length + replay.disputed.length > 0 || hasDenials) return false;
 
   const report = (row: Stored | string, problem: string): void => {
     const [name, where] = typeof row === 'string' ? [row, { file }] : [nameOf(row), { file, key: row.key }];

@@ -46,6 +46,10 @@ const FLAGS = {
     text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
   },
   ...CHANGE_FLAGS,
+  'accept-loss': {
+    kind: 'boolean',
+    text: 'Edit a member even if the result may lack writes, such as v2 keys',
+  },
   'dry-run': SHARED_FLAGS['dry-run'],
 } as const satisfies Flags;
 
@@ -73,7 +77,7 @@ async function run(call: EditCall): Promise<void> {
   const print = choosePrinter(call);
   if (path === undefined) throw new UsageError('usage.arguments', 'edit needs a backup or a data directory');
   const { editDatabase, editOutputOf } = await import('../../ops/maintenance/edit.ts');
-  const options = { output, walDir, isDryRun };
+  const options = { output, walDir, isDryRun, acceptsLoss: call.flags['accept-loss'] };
   // The target is checked first, because reading the changes can ask for a password.
   editOutputOf(path, options, plainContext({ stdout: writeData }));
   const changes = await readChanges(call);

@@ -13,7 +13,7 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, recoverCommand, restoreCommand } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
 import { checkSize } from '../../check/database.ts';
-import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
+import { CorruptError, type ErrorCode, RefusedError, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
@@ -21,11 +21,16 @@ import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
-import { readFinalMembers } from '../../member/reader.ts';
+import { readFinalCluster } from '../../member/reader.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import { type Base, openBase } from '../../state/base.ts';
-import { describeReplay, replayMember } from '../../state/member-replay.ts';
+import {
+  describeDisputed,
+  describeReplay,
+  DISPUTED_REMEDY,
+  replayMember,
+} from '../../state/member-replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
@@ -50,6 +55,10 @@ export interface OfflineEditOptions {
   walDir?: string | undefined;
   /** Reports the result without writing it. */
   isDryRun?: boolean | undefined;
+  /**
+   * Edits a member even if the result may lack writes: its v2 keys, disputed transactions, or those after its removal.
+   */
+  acceptsLoss?: boolean | undefined;
 }
 
 export interface EditReport {
@@ -90,9 +99,10 @@ const HISTORY_NOTE =
   'deleted values stay in the history and use space; --compact without a revision drops them';
 
 /**
- * Writes a backup of the input with the changes, and returns after it is verified and committed. Throws
- * `edit.rejected` if a change is not possible, `edit.in-place` for a member without `output`, `v2store.custom-content`
- * for a member with v2 keys, `lock.held` for a running member, and `CorruptError` if the input is damaged.
+ * Writes a backup of the input with the changes, and returns after it is verified and committed. Throws `edit.rejected`
+ * if a change is not possible, `edit.in-place` for a member without `output`, `v2store.custom-content` for a member
+ * with v2 keys, `recover.loss` if writes may be lost, `lock.held` for a running member, and `CorruptError` if the input
+ * is damaged.
  */
 export async function editDatabase(
   path: string,
@@ -121,7 +131,7 @@ async function editOpened(
     throw new UsageError('usage.arguments', `--wal-dir requires a data directory, but ${path} is not one`);
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
-  using original = await (isMember ? openMember(input, pacer) : openBackup(input, pacer));
+  using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));
   const changed = await change(original, options.changes, pacer);
 
   const sizeBeforeBytes = original.source.size;
@@ -194,21 +204,37 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
   };
 }
 
-async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
+async function openMember(
+  input: OpenedInput,
+  { acceptsLoss }: OfflineEditOptions,
+  pacer: Pacer,
+): Promise<Original> {
   const base = await openBase(input.files, { pacer });
   try {
     assertEditable(base, input);
     const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
-    const members = (await readFinalMembers(base.schema, input.files, pacer)) ?? base.schema.members;
+    const members = (await readFinalCluster(base.schema, input.files, pacer))?.members ?? base.schema.members;
     const former = base.schema.members.filter(({ id }) => members.every((member) => member.id !== id));
     for (const { id } of former) rows.delete('members', Buffer.from(formatId(id)));
+    const v2 = describeV2Keys(
+      { name: input.name, snapDir: join(input.files.memberDir!, SNAP_DIRECTORY), wal: base.wal },
+      input.context.log,
+    );
+    const isRemoved = members.every(({ id }) => id !== base.wal.reader.metadata?.nodeId);
+    const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
+    if (!acceptsLoss) {
+      assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
+      assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
+      assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');
+    }
+    const losses = [...(v2 ? [v2] : []), ...(isRemoved ? [removal] : [])];
     const memberCount = members.length;
     const peers = `this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`;
     return {
       rows,
       source: base.database.source,
       newestPath: base.wal.segments.at(-1)!.path,
-      notes: [...describeReplay(replay), ...(memberCount > 1 ? [peers] : [])],
+      notes: [...losses, ...describeReplay(replay), ...(memberCount > 1 ? [peers] : [])],
       assertUnchanged: () => base.assertUnchanged(),
       [Symbol.dispose]: () => base.close(),
     };
@@ -218,20 +244,16 @@ async function openMember(input: OpenedInput, pacer: Pacer): Promise<Original> {
   }
 }
 
-/** Throws unless a backup can hold everything that the member had. */
-function assertEditable({ kind, loss, warnings, wal }: Base, input: OpenedInput): void {
-  const { name, walDir, files, context } = input;
-  const recover = `${recoverCommand(name, walDir)} --keep-tail -o rescued.db`;
+function assertEditable({ kind, loss, warnings }: Base, { name, walDir }: OpenedInput): void {
   // A member that was stopped while it installed the leader's database is not damaged.
-  if ((kind !== 'database' && kind !== 'received database') || loss !== undefined)
-    throw new CorruptError('log.start', `${name} is damaged: ${loss ?? warnings[0]}`, {
-      hint: `recover it, and edit the result: ${recover}`,
-    });
-  const v2 = describeV2Keys({ name, snapDir: join(files.memberDir!, SNAP_DIRECTORY), wal }, context.log);
-  if (v2)
-    throw new RefusedError('v2store.custom-content', v2, {
-      hint: `to give them up, edit the result of: ${recover}`,
-    });
+  if ((kind === 'database' || kind === 'received database') && loss === undefined) return;
+  throw new CorruptError('log.start', `${name} is damaged: ${loss ?? warnings[0]}`, {
+    hint: `recover it, and edit the result: ${recoverCommand(name, walDir)} --keep-tail -o rescued.db`,
+  });
+}
+
+function assertNoLoss(code: ErrorCode, loss: string | undefined, remedy: string): void {
+  if (loss !== undefined) throw new RefusedError(code, loss, { hint: `${remedy}, or pass --accept-loss` });
 }
 
 /** Makes the changes in memory, and adds the origin record. */

@@ -50,7 +50,7 @@ import {
 } from './restore/directory.ts';
 import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
-import { type OldMembers, readDirectoryMembers, readOldMembers } from './restore/old-members.ts';
+import { isBehind, type OldMembers, readDirectoryCluster, readOldMembers } from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
 import { DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
 import {
@@ -150,7 +150,11 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
     options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
   const original = options.until || input.isDirectory ? input : undefined;
   const report = await restoreBackup(
-    { path: recovered.output, original, members: original && (await readDirectoryMembers(original)) },
+    {
+      path: recovered.output,
+      original,
+      members: original && (await readDirectoryCluster(original))?.members,
+    },
     { ...options, owner },
     input.context,
   );
@@ -172,7 +176,9 @@ async function restoreBackup(
   try {
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: options.layout === 'quick' });
-    const oldMembers = await readOldMembers(options.oldDataDirs ?? [], context);
+    const oldMembers = (await readOldMembers(options.oldDataDirs ?? [], context)).filter(
+      (old) => !isBehind(old, facts.state),
+    );
     const listed = backup.members ? { members: backup.members, confState: undefined } : facts.state;
     const planned =
       given ??
@@ -198,6 +204,7 @@ async function restoreBackup(
 async function planTargets(path: string, options: RestoreOptions, context: Context): Promise<NewCluster> {
   const planned = await planNewCluster(options);
   for (const { target } of planned.locals) {
+    if (options.oldDataDirs?.length) assertOutside(target.dataDir, ...options.oldDataDirs);
     for (const leftover of assertFree(target)) {
       context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
     }

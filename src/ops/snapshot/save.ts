@@ -11,7 +11,12 @@ import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { type Base, openBase } from '../../state/base.ts';
-import { type MemberReplay, replayMember } from '../../state/member-replay.ts';
+import {
+  describeDisputed,
+  DISPUTED_REMEDY,
+  type MemberReplay,
+  replayMember,
+} from '../../state/member-replay.ts';
 import { boltSource } from '../../store/rewrite.ts';
 import type { Version } from '../../store/versions.ts';
 import { OutputFile } from '../output-file.ts';
@@ -85,11 +90,13 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   }
 }
 
-function assertNoLoss({ loss }: Base, { skippedWriteCount }: MemberReplay, dataDir: string): void {
+function assertNoLoss({ loss }: Base, replay: MemberReplay, dataDir: string): void {
+  const [{ skippedWriteCount }, disputed] = [replay, describeDisputed(replay)];
   const refuse = (reason: string, hint: string): never => {
     throw new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${reason}`, { hint });
   };
   if (loss !== undefined) refuse(loss, '--accept-loss saves what is left');
+  if (disputed) refuse(disputed, `${DISPUTED_REMEDY}, or pass --accept-loss`);
   if (skippedWriteCount === 0) return;
   refuse(
     `its last ${plural(skippedWriteCount, 'write')} may not be committed`,

@@ -1,7 +1,7 @@
 /**
- * HTTP endpoints: `/version`, `/health`, `/livez`, `/readyz`, `/metrics`, `/debug/vars` and the gateway. Bodies, headers
- * and status codes match Go's net/http and etcd v3.6 (server/etcdserver/api/etcdhttp, server/embed/serve.go). Only the
- * gateway uses request bodies. Other bodies are discarded, and a large one closes the connection.
+ * HTTP endpoints: `/version`, `/health`, `/livez`, `/readyz`, `/metrics`, `/debug/vars` and the gateway. Bodies,
+ * headers and status codes match Go's net/http and etcd v3.6 (server/etcdserver/api/etcdhttp, server/embed/serve.go).
+ * Only the gateway uses request bodies. Other bodies are discarded, and a large one closes the connection.
  */
 import { parseVersion, traitsOf } from '../../store/versions.ts';
 import type { ServerLog } from '../log.ts';

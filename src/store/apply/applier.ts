@@ -17,7 +17,7 @@ import { Leases } from './leases.ts';
 import { checkPermission } from './permissions.ts';
 import { costOf } from './quota.ts';
 import { isRejection } from './rejected.ts';
-import { LIVE_RULES, type ReplayRules, withoutReads } from './replay-rules.ts';
+import { asCheckedByEarlyReleases, LIVE_RULES, type ReplayRules, withoutReads } from './replay-rules.ts';
 import { Users } from './users.ts';
 
 /** Position of an entry in the WAL. */
@@ -50,6 +50,8 @@ export interface Outcome {
    * request with this error.
    */
   bypassed?: ToolError;
+  /** Whether the request is rejected only by a check that earlier patch releases lack. Those apply it. */
+  isDisputed?: boolean;
 }
 
 export interface ApplierOptions {
@@ -132,7 +134,12 @@ export class Applier {
     if (found.kind === 'empty') return { what: 'no-op' };
     if (found.kind === 'v2') return attempt('v2', () => this.cluster.applyV2(found.request));
     const name = nameOf(found.request, where);
-    return this.#requested(name, found.request, rules);
+    const { request } = found;
+    const outcome = this.#requested(name, request, rules);
+    if (!outcome.rejection || !request.txn || rules === LIVE_RULES || this.#passesChecks(request))
+      return outcome;
+    const checked = asCheckedByEarlyReleases(rules.dropsTxnReads ? withoutReads(request.txn) : request.txn);
+    return this.#passesChecks({ ...request, txn: checked }) ? { ...outcome, isDisputed: true } : outcome;
   }
 
   #changed(change: ConfChange): Outcome {
@@ -153,12 +160,20 @@ export class Applier {
     return lenient.rejection ? lenient : { ...lenient, bypassed: strict.rejection };
   }
 
+  #passesChecks(request: InternalRaftRequest): boolean {
+    return attempt('txn', () => this.#check('txn', request)).rejection === undefined;
+  }
+
+  #check(name: RequestName, request: InternalRaftRequest, onlyAlarm?: number): void {
+    this.#alarms.check(name, request, onlyAlarm);
+    if (onlyAlarm === undefined || onlyAlarm === ALARM_TYPE.none) checkPermission(name, request, this);
+  }
+
   /** Checks and applies a request. For `onlyAlarm`, see `ReplayRules.alarmReplacesChecks`. */
   #run(name: RequestName, request: InternalRaftRequest, onlyAlarm?: number): Omit<Outcome, 'what'> | void {
     const effect = this.#effects[name];
     if (!effect) return;
-    this.#alarms.check(name, request, onlyAlarm);
-    if (onlyAlarm === undefined || onlyAlarm === ALARM_TYPE.none) checkPermission(name, request, this);
+    this.#check(name, request, onlyAlarm);
     const hasRoom = this.#hasRoomFor(request);
     const done = effect(request);
     return hasRoom ? done : { rejection: noSpace(), isOverQuota: true };

@@ -35,3 +35,16 @@ export function withoutReads({ compare, success, failure }: TxnRequest): TxnRequ
   const isKept = (op: RequestOp): boolean => op.requestRange === undefined;
   return { compare, success: success.filter(isKept), failure: failure.filter(isKept) };
 }
+
+/**
+ * Returns the part of a transaction that earlier patch releases check for permissions and NOSPACE. They skip nested
+ * transactions, and the lease and the previous value of a put. Seen in etcd 3.4.23, 3.5.21 and 3.6.5. No file records
+ * the patch release.
+ */
+export function asCheckedByEarlyReleases({ compare, success, failure }: TxnRequest): TxnRequest {
+  const checked = (ops: readonly RequestOp[]): RequestOp[] =>
+    ops
+      .filter(({ requestTxn }) => !requestTxn)
+      .map((op) => (op.requestPut ? { requestPut: { ...op.requestPut, lease: 0n, prevKv: false } } : op));
+  return { compare, success: checked(success), failure: checked(failure) };
+}

@@ -30,8 +30,8 @@ export function lastRecordRevision(
 }
 
 /**
- * Returns the revision that a server would continue from, or 0 for an empty file. Throws `CorruptError`. etcdutl ignores
- * the compaction revision, so its bump starts too low if a compaction has deleted the newest record.
+ * Returns the revision that a server would continue from, or 0 for an empty file. Throws `CorruptError`. etcdutl
+ * ignores the compaction revision, so its bump starts too low if a compaction has deleted the newest record.
  */
 export function newestRevision(bolt: BoltFile): number {
   const last = lastRecordRevision(bolt, (problem) => {

@@ -15,13 +15,14 @@ import { compareSync } from 'bcryptjs';
 import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError } from '../../../src/errors.ts';
-import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile, formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { editDatabase, type EditReport } from '../../../src/ops/maintenance/edit.ts';
 import type { EditChanges } from '../../../src/ops/maintenance/edit/changes.ts';
+import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
@@ -222,6 +223,20 @@ describe('edit of a data directory', () => {
     appendTo(file, (writer) => writer.entry({ type: 0, term: 1, index: 4, data }));
     const report = await edit({ file }, { disarm: true });
     assert.deepEqual([report.appliedIndex, report.revision], [4, revision + 1]);
+  });
+
+  test('refuses to drop a transaction that an earlier patch release has applied', async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(put('a'), {
+      alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.nospace },
+    });
+    const database = await member.commit();
+    member.apply({ txn: { success: [{ requestTxn: { success: [{ requestPut: put('nested').put }] } }] } });
+    const file = await member.directory({ database });
+    await assert.rejects(edit({ file }, { disarm: true }), { code: 'recover.loss' });
+    const options = { changes: { disarm: true }, isDryRun: true, acceptsLoss: true };
+    assert.match((await editDatabase(file, options, plainContext())).notes.join(), /earlier patch releases/);
+    assert.equal((await recover([file], {}, plainContext())).isComplete, false);
   });
 
   test('drops the row of a member that raft does not have', async (t) => {

@@ -5,7 +5,7 @@ import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
-import { readFinalMembers } from '../../../member/reader.ts';
+import { readFinalCluster } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
 import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
@@ -68,7 +68,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const { logLastIndex: lastIndex, revision: lastRevision } = facts;
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
-  const raftMembers = stored && (await readFinalMembers(stored.schema, files, pacer));
+  const cluster = stored && (await readFinalCluster(stored.schema, files, pacer));
   return {
     path,
     kind,
@@ -80,7 +80,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     clusterId,
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
-    voterIds: raftMembers?.flatMap(({ id, isLearner }) => (isLearner ? [] : id)) ?? [],
+    voterIds: cluster?.members.flatMap(({ id, isLearner }) => (isLearner ? [] : id)) ?? [],
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
     applied: consistentIndex === undefined ? undefined : { term, index: consistentIndex },

@@ -4,10 +4,11 @@
  */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
+import type { V2Store } from '../../../format/snap/v2store.ts';
 import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
-import { readFinalMembers } from '../../../member/reader.ts';
+import { readFinalCluster } from '../../../member/reader.ts';
 import { readDatabaseSchema } from '../../../member/schema-reader.ts';
 import { isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
@@ -15,6 +16,7 @@ import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 export interface OldMembers {
   path: string;
   members: Member[];
+  removedMembers: bigint[];
 }
 
 /** Returns the members that each data directory lists. Skips files, and directories whose members are unreadable. */
@@ -22,21 +24,21 @@ export async function readOldMembers(paths: readonly string[], context: Context)
   const found: OldMembers[] = [];
   for (const path of paths) {
     using input = await openDamagedInput(path, {}, context);
-    const members = await readDirectoryMembers(input);
-    if (members) found.push({ path, members });
+    const cluster = await readDirectoryCluster(input);
+    if (cluster) found.push({ path, ...cluster });
   }
   return found;
 }
 
 /** Returns raft's members of a data directory, also if its database is lost. Returns undefined if they are unknown. */
-export async function readDirectoryMembers({ files, context }: OpenedInput): Promise<Member[] | undefined> {
+export async function readDirectoryCluster({ files, context }: OpenedInput): Promise<V2Store | undefined> {
   if (files.memberDir === undefined) return undefined;
-  const members = await readFinalMembers(
+  const cluster = await readFinalCluster(
     schemaOrEmpty(files.database),
     files,
     new Pacer({ signal: context.signal }),
   );
-  return members?.length ? members : undefined;
+  return cluster?.members.length ? cluster : undefined;
 }
 
 function schemaOrEmpty(database: string): SchemaState {
@@ -46,4 +48,12 @@ function schemaOrEmpty(database: string): SchemaState {
     if (!isDataError(error)) throw error;
     return decodeSchema(new Map(), { file: database, report: () => {} });
   }
+}
+
+/** Returns whether the directory has missed changes of membership that the backup has, and has no others. */
+export function isBehind(old: OldMembers, backup: Pick<SchemaState, 'members' | 'removedMembers'>): boolean {
+  const isKnown = ({ id, peerUrls }: Member): boolean =>
+    backup.removedMembers.includes(id) ||
+    backup.members.some((one) => one.id === id && one.peerUrls.join() === peerUrls.join());
+  return old.members.every(isKnown) && backup.members.every(({ id }) => !old.removedMembers.includes(id));
 }

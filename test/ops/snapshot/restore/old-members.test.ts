@@ -2,12 +2,14 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import type { Member } from '../../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import {
   type RestoreOptions,
   type RestoreReport,
   restoreSnapshot,
 } from '../../../../src/ops/snapshot/restore.ts';
+import { isBehind } from '../../../../src/ops/snapshot/restore/old-members.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture } from '../../../support/fixtures.ts';
 import { copyFixture, editRows } from '../../../support/member-copy.ts';
@@ -50,4 +52,19 @@ test('takes the members of a directory from raft, not from its rows', async (t) 
     members.map(({ name }) => name),
     ['m3.4'],
   );
+});
+
+test('ignores a directory that has only missed later changes of membership', () => {
+  const member = (id: number): Member => ({
+    id: BigInt(id),
+    name: `m${id}`,
+    peerUrls: [`http://h${id}:2380`],
+    isLearner: false,
+    clientUrls: [],
+  });
+  const before = { path: 'old', members: [1, 2].map(member), removedMembers: [] };
+  const grown = { ...before, members: [1, 2, 3].map(member) };
+  const shrunk = { ...before, members: [member(1)], removedMembers: [2n] };
+  for (const later of [grown, shrunk])
+    assert.deepEqual([isBehind(before, later), isBehind(later, before)], [true, false]);
 });
