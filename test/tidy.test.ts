@@ -362,3 +362,10 @@ test('no code decides on the text of a message or a hint, or on the prefix of a 
     ),
   );
 });
+
+test('docs/architecture.md is short, and every path in it exists', () => {
+  const text = readFileSync(join(ROOT, 'docs/architecture.md'), 'utf8');
+  assert.ok(text.split('\n').length <= 250);
+  const paths = Array.from(text.matchAll(/`([a-z]+\/[a-z0-9/.-]+|\w+\.ts)`/g), (match) => match[1]!);
+  assertNone(paths.filter((path) => !existsSync(join(ROOT, path.startsWith('test/') ? '' : 'src', path))));
+});
