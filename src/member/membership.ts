@@ -6,6 +6,7 @@
  * from the rows, but still takes the voters from the .snap file and the WAL. In etcd 3.7 the rows also determine the
  * voters.
  */
+import { plural } from '../bytes/text/humanize.ts';
 import { formatId } from '../format/ids.ts';
 import type { Member } from '../format/proto/member-json.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
@@ -95,4 +96,10 @@ function countedStore({ store, confState: { voters, learners } }: Snap): V2Store
   const { members, ...rest } = store!;
   const counted = members.filter(({ id }) => voters.includes(id) || learners.includes(id));
   return { ...rest, members: counted.map((one) => ({ ...one, isLearner: learners.includes(one.id) })) };
+}
+
+/** Returns a note if the member has peers, because only they can show whether it has the last writes. */
+export function describePeers(memberCount: number): string[] {
+  if (memberCount <= 1) return [];
+  return [`this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`];
 }

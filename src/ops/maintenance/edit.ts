@@ -7,7 +7,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Source } from '../../bytes/disk/source.ts';
-import { plural } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, recoverCommand, restoreCommand } from '../../check/advice.ts';
@@ -21,6 +20,7 @@ import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
+import { describePeers } from '../../member/membership.ts';
 import { readFinalCluster } from '../../member/reader.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
@@ -228,13 +228,11 @@ async function openMember(
       assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');
     }
     const losses = [...(v2 ? [v2] : []), ...(isRemoved ? [removal] : [])];
-    const memberCount = members.length;
-    const peers = `this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`;
     return {
       rows,
       source: base.database.source,
       newestPath: base.wal.segments.at(-1)!.path,
-      notes: [...losses, ...describeReplay(replay), ...(memberCount > 1 ? [peers] : [])],
+      notes: [...losses, ...describeReplay(replay), ...describePeers(members.length)],
       assertUnchanged: () => base.assertUnchanged(),
       [Symbol.dispose]: () => base.close(),
     };

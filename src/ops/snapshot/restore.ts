@@ -16,6 +16,7 @@ import type { Member } from '../../format/proto/member-json.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
+import { describePeers } from '../../member/membership.ts';
 import { recognise } from '../../member/paths.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
@@ -149,17 +150,19 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   const owner =
     options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
   const original = options.until || input.isDirectory ? input : undefined;
+  const members = original && (await readDirectoryCluster(original))?.members;
   const report = await restoreBackup(
-    {
-      path: recovered.output,
-      original,
-      members: original && (await readDirectoryCluster(original))?.members,
-    },
+    { path: recovered.output, original, members },
     { ...options, owner },
     input.context,
   );
   const notes = [...describeRecovery(recovered.report), ...report.notes];
-  const warnings = [...recovered.report.warnings, ...describeLosses(recovered.report), ...report.warnings];
+  const warnings = [
+    ...recovered.report.warnings,
+    ...describeLosses(recovered.report),
+    ...describePeers(members?.length ?? 0),
+    ...report.warnings,
+  ];
   return { ...report, path: input.name, digest: 'recovered', notes, warnings };
 }
 

@@ -10,6 +10,8 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
+import { describePeers } from '../../member/membership.ts';
+import { schemaOfView } from '../../member/schema-reader.ts';
 import { type Base, openBase } from '../../state/base.ts';
 import {
   describeDisputed,
@@ -83,7 +85,12 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       base.assertUnchanged();
       return backup;
     });
-    const warnings = replay.loss === undefined ? replay.warnings : [...replay.warnings, replay.loss];
+    const { members } = schemaOfView(rows, source.name);
+    const warnings = [
+      ...replay.warnings,
+      ...(replay.loss === undefined ? [] : [replay.loss]),
+      ...describePeers(members.length),
+    ];
     return { ...replay, ...written, warnings, path: dataDir, output, tookMs: performance.now() - began };
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
