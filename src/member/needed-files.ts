@@ -17,7 +17,7 @@ export interface WalRange {
 }
 
 /** Summary of a WAL. */
-export interface LogFacts extends Pick<EffectiveWal, 'reader' | 'records' | 'commit'> {
+export interface WalSummary extends Pick<EffectiveWal, 'reader' | 'records' | 'commit'> {
   range: WalRange | undefined;
   /** The first fatal finding. */
   damage: Finding | undefined;
@@ -27,7 +27,7 @@ export interface LogFacts extends Pick<EffectiveWal, 'reader' | 'records' | 'com
  * Reads all WAL records and summarises them. Throws an `io.*` error if a segment cannot be read, for example because a
  * running server has purged it.
  */
-export async function readLogFacts(segments: readonly Segment[], pacer: Pacer): Promise<LogFacts> {
+export async function summarizeWal(segments: readonly Segment[], pacer: Pacer): Promise<WalSummary> {
   let damage: Finding | undefined;
   const findings = (finding: Finding): void => {
     if (finding.severity === 'fatal') damage ??= finding;
@@ -46,7 +46,7 @@ export async function readLogFacts(segments: readonly Segment[], pacer: Pacer): 
 interface Place {
   snapDir: string;
   segments: readonly Segment[];
-  log: LogFacts;
+  log: WalSummary;
   /** Last entry that the database has applied, or undefined if unknown. */
   consistentIndex: number | undefined;
 }

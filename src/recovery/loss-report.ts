@@ -32,24 +32,24 @@ export interface LossReport {
 type Result = Replayed & { salvaged?: Salvaged };
 type KnownInputs = ReadableInputs & { recoveryInputs: RecoveryInputs };
 
-export async function accountFor(result: Result, evidence: KnownInputs): Promise<LossReport> {
-  const { recoveryInputs, databases, wal } = evidence;
+export async function reportLosses(result: Result, inputs: KnownInputs): Promise<LossReport> {
+  const { recoveryInputs, databases, wal } = inputs;
   const { base, salvaged, point, isAtGoal } = result;
-  const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, evidence) : [])];
-  const atEnd = isAtGoal ? [] : lossesAtEnd(result, evidence);
+  const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, inputs) : [])];
+  const atEnd = isAtGoal ? [] : lossesAtEnd(result, inputs);
   const damage = databases.flatMap(({ name, damage, live }) =>
     damage || !live
       ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
       : [],
   );
-  const forced = evidence.wals.filter(({ wal }) => (base.point?.index ?? Infinity) < wal.lastForcedIndex);
-  const lineage = await checkLineage(result, evidence);
+  const forced = inputs.wals.filter(({ wal }) => (base.point?.index ?? Infinity) < wal.lastForcedIndex);
+  const lineage = await checkLineage(result, inputs);
   return {
-    sources: await countSources(result, evidence),
+    sources: await countSources(result, inputs),
     losses: [...recoveryInputs.losses, ...inBase, ...result.losses, ...atEnd, ...lineage.losses],
     *affectedKeys() {
       let isIncomplete = inBase.length > 0 || salvaged?.isOpenEnded === true;
-      for (const key of salvaged ? doubtfulKeys(salvaged) : []) {
+      for (const key of salvaged ? uncertainKeys(salvaged) : []) {
         isIncomplete = true;
         yield key;
       }
@@ -91,9 +91,9 @@ function reachesEndOfWal({ point }: Replayed, { wals, wal }: ReadableInputs): bo
   return wals.some((one) => one.endLoss === undefined && one.wal.lastIndex === wal.lastIndex);
 }
 
-function lossesAtEnd(result: Result, evidence: KnownInputs): Loss[] {
+function lossesAtEnd(result: Result, inputs: KnownInputs): Loss[] {
   const { point, revision, salvaged } = result;
-  const { wal, wals, databases, recoveryInputs } = evidence;
+  const { wal, wals, databases, recoveryInputs } = inputs;
   const losses: Loss[] = [];
   const later = (reason: string): void =>
     void losses.push({
@@ -125,7 +125,7 @@ function lossesAtEnd(result: Result, evidence: KnownInputs): Loss[] {
       later(`entry ${reach + 1} is missing, so ${describeEntries(reach + 1, last)} cannot be applied`);
   }
   if (losses.some(({ kind }) => kind === 'later-writes')) return losses;
-  const reason = endOfInputs(result, evidence);
+  const reason = endOfInputs(result, inputs);
   if (reason !== undefined) later(reason);
   return losses;
 }
@@ -196,10 +196,10 @@ async function unexplainedDamage(
 }
 
 /** Doubts about the bytes of a record. They matter even if the key has a later record. */
-const DAMAGE_DOUBTS: ReadonlyArray<Uncertainty | undefined> = ['zero-sector', 'conflict', 'history'];
+const DAMAGE_UNCERTAINTIES: ReadonlyArray<Uncertainty | undefined> = ['zero-sector', 'conflict', 'history'];
 
 /** Yields the records that may be damaged, and the live keys whose newest record is not certain. */
-function* doubtfulKeys({
+function* uncertainKeys({
   keys,
   newest,
   records,
@@ -209,14 +209,14 @@ function* doubtfulKeys({
   contradictedRevision,
   isOpenEnded,
 }: Salvaged): Generator<AffectedKey> {
-  for (const record of records.filter(({ doubt }) => DAMAGE_DOUBTS.includes(doubt)))
+  for (const record of records.filter(({ doubt }) => DAMAGE_UNCERTAINTIES.includes(doubt)))
     yield { key: keyValue.decode(readRecord(record)).key, doubt: record.doubt!, revision: record.main };
   const lastHole = Math.max(lost.at(-1)?.last ?? 0, partial.at(-1)?.last ?? 0);
   const lastLost = isOpenEnded ? revision : Math.max(lastHole, contradictedRevision);
   for (let id = 0; id < keys.idCount; id++) {
     if (!keys.seek(id) || keys.main > revision) continue;
     const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest[id]!;
-    if (doubt && !DAMAGE_DOUBTS.includes(doubt) && size !== 0)
+    if (doubt && !DAMAGE_UNCERTAINTIES.includes(doubt) && size !== 0)
       yield { key: keys.keyOf(id), doubt, revision: main };
   }
 }

@@ -22,7 +22,7 @@ import {
 import type { InputDatabase } from './inputs/database.ts';
 import type { RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
-import { type LossReport, accountFor, mayBeNewer } from './loss-report.ts';
+import { type LossReport, reportLosses, mayBeNewer } from './loss-report.ts';
 import type { Loss } from './losses.ts';
 import { byRecency } from './pages/tree.ts';
 import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
@@ -74,8 +74,8 @@ export async function planRecovery(
     ({ goal, message } = await findGoal(options.until, planning));
     attempt = await bestAttempt(goal, planning);
   }
-  const account = await accountFor(attempt, { ...planning, recoveryInputs });
-  if (options.until && !attempt.isAtGoal && account.losses.length === 0) {
+  const lossReport = await reportLosses(attempt, { ...planning, recoveryInputs });
+  if (options.until && !attempt.isAtGoal && lossReport.losses.length === 0) {
     const last = 'index' in options.until ? `entry ${attempt.point?.index}` : `revision ${attempt.revision}`;
     throw new ToolError('mvcc.future', `${message} is in the future: the inputs end at ${last}`);
   }
@@ -83,7 +83,7 @@ export async function planRecovery(
   if (message !== undefined && (!attempt.point || attempt.salvaged)) markOrigin(attempt, message);
   const { kind, path, point } = base;
   return {
-    ...account,
+    ...lossReport,
     base: { kind, path, revision: base.revision, index: point?.index },
     replay,
     rows,

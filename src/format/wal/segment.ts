@@ -1,6 +1,6 @@
 /**
  * Reads one segment record by record through a read buffer, called the window. Checks the frames and the running CRC,
- * and continues after a damaged record if its frame length is usable. `log.ts` interprets the records.
+ * and continues after a damaged record if its frame length is usable. `reader.ts` interprets the records.
  */
 import type { Source } from '../../bytes/disk/source.ts';
 import { crc32c } from '../../bytes/hash/crc32c.ts';

@@ -24,7 +24,7 @@ import {
   type Manifest,
 } from '../../input/manifest.ts';
 import { existsLocally } from '../../input/operand.ts';
-import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
+import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
 import { type InputPaths, recognise } from '../../member/paths.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
@@ -115,14 +115,14 @@ async function chooseFiles(
   { kind, database, memberDir, walDir }: InputPaths,
   consistentIndex: number | undefined,
   pacer: Pacer,
-): Promise<{ files: ChosenFile[]; log: LogFacts | undefined }> {
+): Promise<{ files: ChosenFile[]; log: WalSummary | undefined }> {
   const first = { name: kind === 'backup' ? 'snapshot.db' : 'member/snap/db', path: database };
   if (memberDir === undefined || walDir === undefined) return { files: [first], log: undefined };
   const snapDir = join(memberDir, 'snap');
   const { segments } = existsSync(walDir) ? listSegments(walDir) : { segments: [] };
-  const all = await readLogFacts(segments, pacer);
+  const all = await summarizeWal(segments, pacer);
   const chosen = chooseMemberFiles({ snapDir, segments, log: all, consistentIndex });
-  const log = chosen.segments.length < segments.length ? await readLogFacts(chosen.segments, pacer) : all;
+  const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
   const files = [
     first,
     ...chosen.snaps.map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),

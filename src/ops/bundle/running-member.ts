@@ -15,7 +15,7 @@ import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from
 import type { Context } from '../../input/context.ts';
 import type { BundleCut } from '../../input/manifest.ts';
 import { CHANGED, retryIfChanged } from '../../member/changing-files.ts';
-import { chooseMemberFiles, type LogFacts, readLogFacts } from '../../member/needed-files.ts';
+import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { receiveBackup } from '../snapshot/fetch.ts';
 
@@ -64,7 +64,7 @@ export async function copyRunningMember(
   const attempt = async (isLast: boolean): Promise<Map<string, BundleCut> | typeof CHANGED> => {
     try {
       disk.makeDirectory(to.walDir, DIRECTORY_MODE);
-      return await copyLog({ snapDir, walDir }, to, consistentIndex, context);
+      return await copyWal({ snapDir, walDir }, to, consistentIndex, context);
     } catch (error) {
       // These errors can be transient: the running server may be writing a record, or may have purged a segment.
       const isTransient = error instanceof CorruptError || (error as ToolError).code === 'io.not-found';
@@ -83,19 +83,19 @@ function readMemberId(segments: readonly Segment[]): bigint | undefined {
   return reader.metadata?.nodeId;
 }
 
-interface WalPosition {
+interface MemberDirectories {
   snapDir: string;
   walDir: string;
 }
 
-async function copyLog(
-  from: WalPosition,
-  to: WalPosition,
+async function copyWal(
+  from: MemberDirectories,
+  to: MemberDirectories,
   consistentIndex: number,
   context: Context,
 ): Promise<Map<string, BundleCut>> {
   const { segments } = listSegments(from.walDir);
-  const log = await readLogFacts(segments, new Pacer({ signal: context.signal }));
+  const log = await summarizeWal(segments, new Pacer({ signal: context.signal }));
   assertReaches(log, consistentIndex, from.walDir);
   const end = endFor(log, consistentIndex);
   const files = chooseMemberFiles({ snapDir: from.snapDir, segments, log, consistentIndex });
@@ -117,7 +117,7 @@ async function copyLog(
 }
 
 /** Throws unless the WAL is undamaged and reaches the entry `index`. */
-function assertReaches({ reader, records, damage }: LogFacts, index: number, walDir: string): void {
+function assertReaches({ reader, records, damage }: WalSummary, index: number, walDir: string): void {
   if (damage) throw new CorruptError(damage.code, damage.message, { where: damage.where });
   const last = Math.max(reader.lastIndex ?? 0, highestIndex(records));
   if (last >= index) return;
@@ -141,7 +141,7 @@ const END_REASONS: Record<WalEnd['verdict'], string> = {
  * try to start from that snapshot.
  */
 function endFor(
-  { reader }: LogFacts,
+  { reader }: WalSummary,
   consistentIndex: number,
 ): { file: string; offset: number; reason: string } {
   const ahead = reader.snapshots.find(({ snapshot }) => snapshot.index > consistentIndex);

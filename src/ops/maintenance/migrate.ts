@@ -1,7 +1,7 @@
 /**
  * `migrate`: adapts the files of a stopped member to another etcd version. etcdutl changes one field of the database
  * and often leaves files that crash the target server. This command either produces files that the server starts from,
- * or changes nothing and reports why. `replacement.ts` explains the order of the renames.
+ * or changes nothing and reports why. `rewrite/replacement.ts` explains the order of the renames.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

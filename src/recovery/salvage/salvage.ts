@@ -4,7 +4,7 @@
  * 1. The trees of all files provide the records that are reachable.
  * 2. If pages or revisions are missing, a scan of all other pages provides more.
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
- * 4. `repairHistory.ts` makes the history consistent.
+ * 4. `repair-history.ts` makes the history consistent.
  */
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { canFollow, findAnchors, type Anchor } from '../../state/rebuild/anchors.ts';
@@ -69,7 +69,7 @@ interface HistoryEnd {
 /** Returns undefined if the databases hold no record and no tree. */
 export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   const { version, pacer } = job;
-  const { set, trees, historyEnd: foundTip } = await collect(job);
+  const { set, trees, historyEnd: foundEnd } = await collect(job);
   if (set.records.length === 0 && trees.length === 0) return undefined;
   const compactRevision = trees.reduce((highest, tree) => Math.max(highest, tree.compactRevision), -1);
   const leases = assembleSmallBuckets(trees, { index: undefined, version }).rows;
@@ -77,12 +77,12 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     set,
     others: leases,
     compactRevision,
-    historyEnd: foundTip,
+    historyEnd: foundEnd,
   });
   // The small buckets belong to the newest tree, even if the WAL has corrected its consistent index.
-  const isTreeCurrent = foundTip.index !== undefined && historyEnd.revision >= foundTip.revision;
+  const isTreeCurrent = foundEnd.index !== undefined && historyEnd.revision >= foundEnd.revision;
   const small = assembleSmallBuckets(trees, {
-    index: isTreeCurrent ? foundTip.index : historyEnd.index,
+    index: isTreeCurrent ? foundEnd.index : historyEnd.index,
     version,
   });
 
@@ -255,7 +255,7 @@ async function fillFromWal(
     ),
   );
   const allAnchors = await findAnchors(rows, wal.entriesIn(0, wal.lastIndex), pacer);
-  const historyEnd = placeTip(found.historyEnd, allAnchors, job);
+  const historyEnd = placeEnd(found.historyEnd, allAnchors, job);
   const { index = wal.lastIndex, revision, isOpenEnded } = historyEnd;
   const end = historyEnd.index === undefined || isOpenEnded ? [] : [{ index, revision }];
   const anchors = [
@@ -297,7 +297,7 @@ async function fillFromWal(
 }
 
 /** Moves the end back to the last anchor if its index is unknown or wrong, so that the WAL can continue from there. */
-function placeTip(
+function placeEnd(
   historyEnd: HistoryEnd,
   anchors: readonly Anchor[],
   { databases, wal }: SalvageJob,

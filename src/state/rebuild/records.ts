@@ -58,7 +58,7 @@ export interface ConfirmedWindow {
  */
 const WRONG_KEYS_MAX = 1;
 /** Number of entries after which a new speculative replay starts, which frees the records of the old one. */
-const TRIAL_ENTRIES_MAX = 2000;
+const SPECULATED_ENTRIES_MAX = 2000;
 
 /** Yields the confirmed windows in order. */
 export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<ConfirmedWindow> {
@@ -67,7 +67,7 @@ export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<Confirmed
   let next = anchors[0]?.index === 0 ? 1 : 0;
   let steps = anchors.slice(0, next);
   let speculation: SpeculativeReplay | undefined;
-  let trialEnd = 0;
+  let speculationEnd = 0;
   const certainties = new Set<Certainty>();
   for (const entry of job.entries()) {
     const { index } = entry;
@@ -77,7 +77,7 @@ export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<Confirmed
     if (steps.at(-1)?.index !== index - 1) [steps, speculation] = [[], undefined];
     const request = v3RequestOf(entry);
     if (steps.length > 0) {
-      if (!speculation) trialEnd = index + TRIAL_ENTRIES_MAX;
+      if (!speculation) speculationEnd = index + SPECULATED_ENTRIES_MAX;
       speculation ??= new SpeculativeReplay(history, steps[0]!.revision);
       if (request) certainties.add(speculation.apply(request));
       steps.push({ index, revision: speculation.revision });
@@ -96,7 +96,7 @@ export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<Confirmed
     const settled = speculation && isReached ? history.settle(speculation, isAssumed) : undefined;
     if (settled) yield { steps, records: settled.records, isExact };
     else if (anchor) await history.skipTo(anchor.revision);
-    if (!settled?.isSpeculationValid || index >= trialEnd) speculation = undefined;
+    if (!settled?.isSpeculationValid || index >= speculationEnd) speculation = undefined;
     steps = anchor ? [anchor] : [];
     certainties.clear();
   }

@@ -26,7 +26,7 @@ import { statusResponse } from '../../../src/format/proto/maintenance-service.ts
 import { listSegments } from '../../../src/format/wal/reader.ts';
 import { type Context, plainContext } from '../../../src/input/context.ts';
 import { decodeManifest, type Manifest } from '../../../src/input/manifest.ts';
-import { readLogFacts } from '../../../src/member/needed-files.ts';
+import { summarizeWal } from '../../../src/member/needed-files.ts';
 import { createBundle, type CreateOptions, type CreateReport } from '../../../src/ops/bundle/create.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
@@ -331,7 +331,7 @@ test('leaves no files of a running member after any disk failure', async (t) => 
   const dataDir = smallMember(folder, '3.6');
   const backup = readFileSync(fixture('snap/snap-3.6.db'));
   const sent = { database: backup.subarray(0, -32), digest: backup.subarray(-32) };
-  const { reader } = await readLogFacts(listSegments(join(dataDir, 'member', 'wal')).segments, new Pacer());
+  const { reader } = await summarizeWal(listSegments(join(dataDir, 'member', 'wal')).segments, new Pacer());
   const header = { memberId: reader.metadata!.nodeId };
   const { server, endpoint } = await startSnapshotServer((stream) => sendBackup(stream, sent), {
     '/etcdserverpb.Maintenance/Status': () => statusResponse.encode({ header }),
