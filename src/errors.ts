@@ -17,7 +17,9 @@ export type Affected =
   | 'path'
   /** The input is not data of etcd, or not in a form that this build reads. */
   | 'format'
-  /** The file or archive as a whole, such as its size or its digest. */
+  /** The archive or the bundle around the data. */
+  | 'archive'
+  /** The file as a whole, such as its size or its digest. */
   | 'file'
   /** One meta page. The tree of the other one may be intact. */
   | 'meta'
@@ -117,17 +119,20 @@ export const CODES = {
   'backup.digest-missing': ['file', 'the file carries no SHA-256 trailer'],
   'backup.crlf': ['file', 'a CR was inserted before every LF of the file'],
   'backup.size': ['file', 'the file size contradicts the meta pages'],
-  'bundle.truncated': ['file', 'a compressed file or an archive is truncated'],
-  'bundle.gzip': ['file', 'compressed data is damaged, or does not match its checksum or length'],
-  'bundle.tar': ['file', 'a tar archive is malformed'],
-  'bundle.zip': ['file', 'a zip archive is malformed'],
-  'bundle.entry': ['file', 'an archive entry is skipped: a link, a device, or an unsafe or duplicate path'],
-  'bundle.size': ['file', 'the size of an archive entry differs from its header'],
-  'bundle.bomb': ['file', 'an archive exceeds the limit for unpacked size or number of entries'],
-  'bundle.trailing': ['file', 'data follows the end of an archive or compressed stream'],
+  'bundle.truncated': ['archive', 'a compressed file or an archive is truncated'],
+  'bundle.gzip': ['archive', 'compressed data is damaged, or does not match its checksum or length'],
+  'bundle.tar': ['archive', 'a tar archive is malformed'],
+  'bundle.zip': ['archive', 'a zip archive is malformed'],
+  'bundle.entry': [
+    'archive',
+    'an archive entry is skipped: a link, a device, or an unsafe or duplicate path',
+  ],
+  'bundle.size': ['archive', 'the size of an archive entry differs from its header'],
+  'bundle.bomb': ['archive', 'an archive exceeds the limit for unpacked size or number of entries'],
+  'bundle.trailing': ['archive', 'data follows the end of an archive or compressed stream'],
   'bundle.compression': ['access', 'the compression or encryption of the file is not supported'],
   'bundle.package': ['access', 'a required optional package is not installed'],
-  'bundle.part': ['file', 'a part of a bundle is missing, or does not match the manifest'],
+  'bundle.part': ['archive', 'a part of a bundle is missing, or does not match the manifest'],
   'apply.rejected': ['wal', 'a request in the WAL was rejected and had no effect'],
   'apply.confchange': ['wal', 'an entry holds a membership change that etcd never writes'],
   'backup.short': ['file', 'the server stopped before the backup was complete'],
@@ -218,7 +223,7 @@ export const CODES = {
   'server.stopped': ['call', 'the server no longer accepts requests'],
   'server.log': ['call', 'the log of the server could not be written'],
 
-  'bundle.manifest': ['file', 'the manifest of a bundle is malformed, or was changed'],
+  'bundle.manifest': ['archive', 'the manifest of a bundle is malformed, or was changed'],
   'bundle.member': ['call', 'the contacted server runs on another directory'],
   'bundle.command': ['access', 'an external command that reads or writes a bundle failed'],
   'bundle.log': ['call', 'the database lacks acknowledged writes without its WAL'],

@@ -33,7 +33,8 @@ export async function run(invocation: Invocation): Promise<number> {
     style = chooseStyle({ ...surroundings, flag: native.given.get('compat') });
     line = style.compat ? await readCommandLine(argv, style.program) : native;
     return await runCommand(withOperandAsFlag(line), style, environment);
-  } catch (thrown) {
+  } catch (caught) {
+    const thrown = firstErrorOf(caught);
     const error = line && !style.compat ? await withBackupHint(thrown, line) : thrown;
     writeError(describeError(error, style, line?.given.get('log-level') === 'debug'));
     if (!style.compat) suggestHelp(error, line);
@@ -178,4 +179,9 @@ async function repeatAsCobra(error: unknown, line: CommandLine, style: Style): P
     writeError(`${await helpText(line, style.program)}\n`);
   } else return;
   writeError(describeError(error, style));
+}
+
+/** Returns the error that ended the work, if disposing of a resource has failed after it. */
+function firstErrorOf(error: unknown): unknown {
+  return error instanceof Error && 'suppressed' in error ? firstErrorOf(error.suppressed) : error;
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { startSha256 } from '../bytes/hash/sha256.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { type FindingSink, findingOf, ToolError } from '../errors.ts';
+import { affectedBy, CODES, type ErrorCode, findingOf, type FindingSink, ToolError } from '../errors.ts';
 import type { Contents } from './contents.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
 
@@ -107,4 +107,5 @@ async function checkParts(
  * Returns whether a damage code refers to the original archive or LevelDB. Damage of that kind is not copied into the
  * bundle, so verifying the parts cannot find it again.
  */
-const isGone = (code: string): boolean => /^(bundle|level)\./.test(code);
+const isGone = (code: string): boolean =>
+  !Object.hasOwn(CODES, code) || ['archive', 'level'].includes(affectedBy({ code: code as ErrorCode }));

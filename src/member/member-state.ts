@@ -3,7 +3,7 @@ import type { SegmentName } from '../format/wal/name.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import type { ClusterLog } from './cluster-log.ts';
-import { EffectiveWal } from './effective-wal.ts';
+import type { EffectiveWal } from './effective-wal.ts';
 import type { Snap } from './snap-reader.ts';
 import { type SnapPoint, startOf } from './start.ts';
 

@@ -1,6 +1,6 @@
 /** Reads the small buckets of a member's database: consistent index, members, versions, users and alarms. */
 import type { FindingSink } from '../errors.ts';
-import { BoltFile } from '../format/bolt/file.ts';
+import type { BoltFile } from '../format/bolt/file.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { openStoredRows, schemaRows } from '../store/backend/stored-rows.ts';
 import { openDatabase } from '../store/database.ts';

@@ -162,6 +162,7 @@ describe('selects the entries to apply', () => {
         counts: new Map(count > 0 ? [['put', count]] : []),
         rejected: [],
         ambiguous: [],
+        disputed: [],
         lastIndex: situation.entries.at(-1)?.index ?? 0,
         revisionBefore: 2,
         revision: 2 + count,

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { type Log, plainContext } from '../../src/input/context.ts';
-import { EffectiveWal } from '../../src/member/effective-wal.ts';
+import type { EffectiveWal } from '../../src/member/effective-wal.ts';
 import type { MemberState } from '../../src/member/member-state.ts';
 import { type MigrationPaths, readMember } from '../../src/member/reader.ts';
 import { obstaclesTo } from '../../src/member/upgrade.ts';

@@ -146,8 +146,8 @@ export function verifyEntry({
 }
 
 /** Returns a finding as JSON has it. */
-export function findingJson({ affects: _, ...finding }: Finding): ReportValue {
-  return { ...finding, where: labelWhere(finding.where) };
+export function findingJson(finding: Finding): ReportValue {
+  return { ...finding, affects: undefined, where: labelWhere(finding.where) };
 }
 
 /** Returns the report as JSON has it. */

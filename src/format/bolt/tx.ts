@@ -49,10 +49,15 @@ export async function editBolt(
   edit: (tx: BoltTransaction) => void,
   options: EditOptions = {},
 ): Promise<Meta> {
-  using editor = await BoltEditor.open(disk, path, options);
-  const tx = editor.begin();
-  edit(tx);
-  return tx.commit();
+  const editor = await BoltEditor.open(disk, path, options);
+  // Closing can fail too, and `using` would then wrap both errors in one that is not a `ToolError`.
+  try {
+    const tx = editor.begin();
+    edit(tx);
+    return tx.commit();
+  } finally {
+    editor.close();
+  }
 }
 
 /** A committed state whose pages are protected from reuse. */
@@ -335,10 +340,6 @@ export class BoltEditor {
     this.#transaction?.discard();
     this.#source.close();
     this.#disk.close(this.#fd);
-  }
-
-  [Symbol.dispose](): void {
-    this.close();
   }
 }
 

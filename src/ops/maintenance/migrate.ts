@@ -17,7 +17,7 @@ import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { inPlacePathOf } from '../../input/operand.ts';
-import { EffectiveWal } from '../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type MigrationPaths, readMember } from '../../member/reader.ts';
 import { readDatabaseSchema } from '../../member/schema-reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';

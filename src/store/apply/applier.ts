@@ -50,7 +50,7 @@ export interface Outcome {
    * request with this error.
    */
   bypassed?: ToolError;
-  /** Whether the request is rejected only by a check that earlier patch releases lack. Those apply it. */
+  /** Whether the request is rejected only by a check that earlier patch releases lack, so that they apply it. */
   isDisputed?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /** Finds the revision at which the records of a store end. */
 import { CorruptError } from '../../errors.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
+import type { BoltFile } from '../../format/bolt/file.ts';
 import type { BackendView } from '../backend/backend.ts';
 import { compactRevisionOf, readMarks } from './marks.ts';
 import { encodeRevision, RecordView } from './record.ts';

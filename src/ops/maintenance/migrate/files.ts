@@ -10,7 +10,7 @@ import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { encodeSnapFile, formatSnapName } from '../../../format/snap/file.ts';
 import { encodeV2Store } from '../../../format/snap/v2store.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
-import { EffectiveWal } from '../../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../../member/effective-wal.ts';
 import { readSegments } from '../../../member/reader.ts';
 import { committedRecords } from '../../../member/start.ts';
 import type { Fix } from '../../../member/upgrade-fix.ts';

@@ -2,7 +2,7 @@
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../../errors.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
-import { EffectiveWal } from '../../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../../member/effective-wal.ts';
 import type { MemberState } from '../../../member/member-state.ts';
 import { afterFix, type Fix, planFix } from '../../../member/upgrade-fix.ts';
 import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../../member/upgrade.ts';

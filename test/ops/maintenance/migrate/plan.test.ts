@@ -118,7 +118,7 @@ test('rejects a database that does not match the WAL', async (t) => {
   term.writeBigUInt64BE(999n);
   await editRows(dataDir, 'meta', { consistent_index: term });
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), {
-    code: 'wal.tail',
+    code: 'log.tail',
     message: /applied entry 999, but the WAL ends at/,
   });
 });
