@@ -10,6 +10,7 @@ import { isLockedByOther, type Lock, lockExclusive } from '../../bytes/disk/lock
 import { removeTree } from '../../bytes/disk/staging.ts';
 import { isTemporaryName } from '../../bytes/disk/temporary-name.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
+import { adviceText } from '../../check/advice.ts';
 import { assertAgreement } from '../../check/agreement.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
@@ -325,7 +326,7 @@ async function toldByVerify(
   const more = report.damageCount > 1 ? ` (the first of ${report.damageCount} findings)` : '';
   return new CorruptError(first!.code, `${dataDir} is damaged: ${first!.message}${more}`, {
     where: first!.where,
-    hint: `list all findings with etcdkit snapshot verify ${pathArgument(dataDir)}; ${report.next}`,
+    hint: `list all findings with etcdkit snapshot verify ${pathArgument(dataDir)}; ${adviceText(report.next)}`,
     cause: error,
   });
 }
