@@ -34,6 +34,8 @@ export class ClusterLog {
   customIndexes: number[] = [];
   /** Method and path of the first custom v2 request, such as `PUT /1/key`. */
   firstCustom: string | undefined;
+  /** The custom v2 requests that can store a key. A health check of etcd 3.5 is a custom request too, but only reads. */
+  v2Writes: Array<{ index: number; request: string }> = [];
   /** Indexes of entries with a string that is not UTF-8, ascending. */
   nonUtf8Indexes: number[] = [];
   /** Index of the last entry that can change which writes are allowed: an alarm or an auth request. */
@@ -53,6 +55,7 @@ export class ClusterLog {
     this.nonUtf8Indexes = this.nonUtf8Indexes.filter(isKept);
     this.v2Indexes = this.v2Indexes.filter(isKept);
     this.customIndexes = this.customIndexes.filter(isKept);
+    this.v2Writes = this.v2Writes.filter(({ index }) => isKept(index));
     if (this.customIndexes.length === 0) this.firstCustom = undefined;
   }
 
@@ -93,6 +96,8 @@ export class ClusterLog {
     if (isCustomRequest(request)) {
       this.firstCustom ??= `${request.method} ${request.path}`;
       this.customIndexes.push(index);
+      if (['PUT', 'POST'].includes(request.method))
+        this.v2Writes.push({ index, request: `${request.method} ${request.path}` });
     } else if (request.path === VERSION_PATH)
       this.events.push({ index, kind: 'version', version: request.val });
     else {

@@ -189,8 +189,8 @@ function v2KeysOf(member: Parameters<typeof describeV2Keys>[0]): string | undefi
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     // Without a readable raft snapshot, only the WAL can show them.
-    const { firstCustom } = member.wal.cluster;
-    return firstCustom && `${member.name} may have keys of the v2 API (${firstCustom})`;
+    const [first] = member.wal.cluster.v2Writes;
+    return first && `${member.name} may have keys of the v2 API (${first.request})`;
   }
 }
 

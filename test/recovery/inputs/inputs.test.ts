@@ -95,6 +95,12 @@ test('reports the v2 keys of a member as a loss', async (t) => {
   assert.match((await plan(await member.directory())).losses[0]!.message, /v2 API \(PUT \/1\/leader\)/);
 });
 
+test('does not take a health check for v2 keys', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.append(v2Request.encode({ id: 1n, method: 'QGET' }, { zeros: 'write' }));
+  assert.deepEqual((await plan(await member.directory())).losses, []);
+});
+
 test('names the inputs whose revisions a restore of the result must exceed', async (t) => {
   const { member, saved } = await history(t, EDITS['disarm']!);
   const dataDir = await member.directory();
