@@ -21,8 +21,12 @@ function assertLostRevisions({ history, destroyedRevisions, originals }: Site, r
     for (let revision = Math.max(first!, lowest); revision <= last!; revision++)
       assert.ok(destroyedRevisions.has(revision), `revision ${revision} was not destroyed`);
   const found = new Set(result.versions.map(identityOf));
+  // A file can end inside a transaction. That is the end of the history, not a hole, and the report must name it.
+  const isCut = result.lost.some(
+    ({ loss, last }) => loss === 'partial-revisions' && last === result.revision,
+  );
   const kept = history.filter(
-    ({ revision }) => result.compactRevision < revision && revision <= result.revision,
+    ({ revision }) => result.compactRevision < revision && revision <= result.revision - Number(isCut),
   );
   assert.deepEqual(
     kept.map(identityOf).filter((identity) => !found.has(identity)),
