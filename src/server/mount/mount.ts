@@ -62,10 +62,11 @@ export async function openMountable(
 ): Promise<Mountable> {
   const notice = (line: string): void => log.info({ path }, line);
   const input = await openInput(path, { walDir }, { log, disk, signal, notice });
-  for (const { message, code } of input.damage) log.error({ path, code }, message);
   const pacer = new Pacer({ signal });
   try {
     assertStopped(input);
+    input.assertSound();
+    for (const { message, code } of input.damage) log.warn({ path, code }, message);
     const { isClusterIdIgnored } = config;
     const base =
       input.files.walDir === undefined

@@ -11,6 +11,7 @@ import { CorruptError, RefusedError, ToolError, UsageError } from '../../../src/
 import { event, EVENT_TYPE, keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
+import { createBundle } from '../../../src/ops/bundle/create.ts';
 import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
@@ -218,6 +219,18 @@ test('rejects a database with damaged keys', async (t) => {
   bytes.fill(0x5a, 4096 * 8, 4096 * 9);
   writeFileSync(path, bytes);
   await assert.rejects(Mounted.at(t, path), (error) => error instanceof CorruptError);
+});
+
+test('rejects a bundle whose part does not match the manifest', async (t) => {
+  const folder = scratch(t);
+  const [database, file] = [join(folder, 'db'), join(folder, 'bundle.tar')];
+  writeFileSync(database, readFileSync(SNAPSHOT).subarray(0, -32));
+  await createBundle(
+    { paths: [database], to: { file }, container: 'tar', madeWith: 'a test' },
+    plainContext(),
+  );
+  writeFileSync(file, readFileSync(file, 'latin1').replaceAll('val1b', 'val1c'), 'latin1');
+  await assert.rejects(Mounted.at(t, file), { name: 'CorruptError', code: 'bundle.part' });
 });
 
 test('rejects a missing file, an empty file and a file that is not a database', async (t) => {
