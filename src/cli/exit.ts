@@ -86,9 +86,14 @@ export function describeError(error: unknown, style: Style, isVerbose = false): 
   if (where !== '' && !error.message.includes(where)) lines.push(`  at: ${where}`);
   // A command stands alone on its line, so that it can be copied.
   const steps = error.steps?.flatMap(({ text, command }) => [`  hint: ${text}:`, `    ${command}`]);
-  lines.push(...(steps ?? error.hint?.split('\n').map((hint) => `  hint: ${hint}`) ?? []));
+  lines.push(...(steps ?? hintLines(error.hint).map((line) => `  ${line}`)));
   const causes = isVerbose ? describeCauses(error.cause) : [];
   return `${[...lines.map(withFinalNames), ...causes].map(escapeControls).join('\n')}\n`;
+}
+
+/** Returns the lines of a hint with their prefix. An indented line continues the one before it, and gets none. */
+export function hintLines(hint: string | undefined): string[] {
+  return hint?.split('\n').map((line) => (line.startsWith(' ') ? line : `hint: ${line}`)) ?? [];
 }
 
 function describeDefect(error: unknown, isVerbose: boolean): string {

@@ -50,6 +50,11 @@ test('prints message, location and hint, but only the etcdutl message under --co
   assert.equal(describeError(error, compat), 'Error: upstream says so\n');
 });
 
+test('prints no prefix on a line that continues a hint', () => {
+  const error = new RefusedError('migrate.diverges', 'x', { hint: 'run:\n  etcdkit version' });
+  assert.equal(describeError(error, native), 'Error: x\n  hint: run:\n    etcdkit version\n');
+});
+
 test('does not repeat a location that the message contains', () => {
   const error = new ToolError('io.not-found', 'open a.db: no such file', { where: { file: 'a.db' } });
   assert.equal(describeError(error, native), 'Error: open a.db: no such file\n');

@@ -6,6 +6,7 @@ import { adviceText } from '../../check/advice.ts';
 import { type ClusterMatch, type LayerReport, type VerifyReport } from '../../check/report.ts';
 import { describeWhere, type Finding, labelWhere } from '../../errors.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
+import { hintLines } from '../exit.ts';
 import type { ReportEntry, ReportValue } from './report.ts';
 
 const LABEL_WIDTH = 9;
@@ -24,7 +25,7 @@ export function findingLines(finding: Finding, path: string): string {
   const within = file === undefined ? '' : withinPath(file, path, message);
   const place = describeWhere(within === '' ? inFile : { ...inFile, file: within });
   const lines = reportLine(severity.toUpperCase(), `${code}: ${message}${place ? ` [${place}]` : ''}`);
-  const hints = hint?.split('\n').map((one) => reportLine('', `hint: ${one}`)) ?? [];
+  const hints = hintLines(hint).map((line) => reportLine('', line));
   return lines + hints.join('');
 }
 
