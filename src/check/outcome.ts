@@ -24,6 +24,9 @@ function isDamaged(report: VerifyReport): boolean {
   return lacksDatabase(report) || !report.findings.some(isInaccessible);
 }
 
+/** Returns whether a directory was found without its database. Findings about its archive may explain why. */
 function lacksDatabase({ kind, findings }: VerifyReport): boolean {
-  return isDirectoryKind(kind) && findings.every(({ code }) => code === 'io.not-found');
+  return (
+    isDirectoryKind(kind) && findings.filter(isInaccessible).every(({ code }) => code === 'io.not-found')
+  );
 }

@@ -280,7 +280,7 @@ class Pass {
 }
 
 function damagesTree(finding: Finding): boolean {
-  return finding.severity !== 'note' && !['meta', 'freelist'].includes(affectedBy(finding));
+  return finding.severity !== 'note' && !['archive', 'meta', 'freelist'].includes(affectedBy(finding));
 }
 
 function factsOf(walk: DatabaseWalk, state: SchemaState, { isCopy }: { isCopy: boolean }): Facts {
