@@ -1,9 +1,11 @@
 /** The `db check` command; the output matches `bbolt check`. */
+import { countsAsDamage } from '../../../check/outcome.ts';
 import { type Finding, labelWhere } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { writeBuffered } from '../../output.ts';
+import { DamageReport } from '../../print/damage.ts';
 import { openRows } from '../../print/rows.ts';
 
 const FLAGS = {
@@ -47,7 +49,9 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
       },
     ],
   });
+  const notes = new DamageReport();
   const report = (finding: Finding): void => {
+    if (!countsAsDamage(finding)) return notes.sink(finding);
     count++;
     rows.add(finding);
   };
