@@ -8,6 +8,7 @@ import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
+import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
@@ -170,10 +171,15 @@ async function check(
   { path, walDir, name, opened }: ManifestOptions,
   { signal, progress }: Context,
 ): Promise<VerifyReport> {
+  // The manifest of a bundle does not describe a WAL from `walDir`.
+  const manifest = walDir === undefined ? opened?.manifest : undefined;
   const report = await verify(path, {
     walDir,
     databaseCopy: opened?.databaseCopy,
     damage: opened?.damage,
+    checkFacts:
+      manifest &&
+      (async (facts, sink) => checkFacts(manifest, { ...facts, ...(await hashFacts(opened!)) }, sink)),
     signal,
     progress: progress?.(`checking ${name}`),
   });
