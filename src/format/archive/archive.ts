@@ -109,6 +109,17 @@ export class Archive {
     }
   }
 
+  /** Yields the bytes of the input itself, and applies the size limit to them. */
+  async *limited(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const { sizeBytesMax } = this.limits;
+    let sizeBytes = 0;
+    for await (const chunk of chunks) {
+      sizeBytes += chunk.length;
+      if (sizeBytes > sizeBytesMax) throw this.#bomb(`it has more than ${sizeBytesMax} bytes`);
+      yield chunk;
+    }
+  }
+
   /** Returns a `CorruptError` located in this archive. */
   corrupt(
     code: ErrorCode,

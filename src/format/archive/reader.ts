@@ -48,15 +48,15 @@ export interface ReadPartsOptions {
  */
 export async function* readParts(path: string, options: ReadPartsOptions): AsyncGenerator<Part> {
   const source = path === STDIN || options.input ? undefined : new FileSource(path);
-  const input = new ChunkReader(
-    source ? extentChunks(source, options) : (options.input ?? stdinChunks(options)),
-  );
-  const archive = new Archive({
+  const archive: Archive = new Archive({
     file: path === STDIN ? 'standard input' : path,
     sizeBytes: () => source?.size ?? input.position,
     report: options.report,
     limits: options.limits,
   });
+  const input = new ChunkReader(
+    archive.limited(source ? extentChunks(source, options) : (options.input ?? stdinChunks(options))),
+  );
   const name = source ? basename(path) : 'stdin';
   try {
     const start = await input.peek(START_SIZE);
