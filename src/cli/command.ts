@@ -38,6 +38,8 @@ export interface Operands {
   words?: readonly string[];
   /** Whether the first operand is a file and the remaining operands are keys in that file. Used by completion. */
   areKeys?: boolean;
+  /** Whether each operand is an input that is opened on its own. A stream can then be named only once. */
+  areInputs?: boolean;
   /** Whether the operand is one backup. If it is a directory of backups, the error offers the newest. */
   isOneBackup?: boolean;
   /** Flag that the only operand stands for. The command reads the flag. */

@@ -1,6 +1,6 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { ToolError, UsageError } from '../errors.ts';
-import { localPathOf } from '../input/sources.ts';
+import { localPathOf, streamSourceOf } from '../input/sources.ts';
 import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { Command, CommandCall, Invocation } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
@@ -83,6 +83,7 @@ async function runCommand(
 
   const flags: CommandCall['flags'] = flagValues({ ...GLOBAL_FLAGS, ...command.flags }, line.flags);
   checkOperands(command, line.operands, style);
+  checkStreams(command, line.operands);
   checkRequired(command, line);
   const call: CommandCall = {
     operands: line.operands,
@@ -139,6 +140,19 @@ function checkOperands(command: Command, operands: readonly string[], style: Sty
   const message = `${command.name} ${countText(min, max)}`;
   if (upstream === 'own') throw new UsageError('usage.arguments', message);
   throw new UsageError('usage', message, { upstream: `accepts ${max} arg(s), received ${operands.length}` });
+}
+
+/** Rejects a stream that is named twice, because it can be read only once. */
+function checkStreams(command: Command, operands: readonly string[]): void {
+  if (!command.operands.areInputs) return;
+  for (const [index, operand] of operands.entries()) {
+    const stream = streamSourceOf(operand);
+    if (stream && operands.indexOf(operand) < index)
+      throw new UsageError(
+        'usage.arguments',
+        `${operand} is given twice, but ${stream.label} can be read only once`,
+      );
+  }
 }
 
 function countText(min: number, max: number): string {

@@ -25,7 +25,7 @@ export const recover = defineCommand({
   summary: 'Write a sound backup from damaged files, WALs and older backups',
   detail:
     'Takes all that is left of one cluster, in any order: data directories, databases, backups and WAL directories. Without -o it prints the plan and writes no backup. The report names the revisions that are lost and the keys that may be old. Exits with 0 if nothing is lost, and with 3 otherwise. The inputs are not changed.',
-  operands: { usage: '<file|dir>...', min: 1, max: Infinity, upstream: 'own' },
+  operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['recover /var/lib/etcd', 'show what can be recovered from a damaged member'],

@@ -31,7 +31,7 @@ export const report = defineCommand({
   summary: 'Write an HTML report on a backup or a data directory',
   detail:
     'Writes one file that needs no network: the verdict and findings of snapshot verify, the next command, the space by prefix, kind and namespace, a map of the pages, the writes and the busiest keys. With a second input, it adds the differences from the first to the second. Values are never included. A damaged input also gets a report, and the exit code is then 3.',
-  operands: { usage: '<file|dir> [other]', min: 1, max: 2, upstream: 'own' },
+  operands: { usage: '<file|dir> [other]', min: 1, max: 2, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
   isHashed: true,

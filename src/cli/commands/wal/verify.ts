@@ -14,7 +14,7 @@ export const verify = defineCommand({
   summary: 'Verify a WAL, and that it matches the database and raft snapshots',
   detail:
     'Runs only the log layer of snapshot verify, in constant memory. Also accepts a directory that contains only *.wal files. A last write torn by a crash is not damage.',
-  operands: { usage: '<dir>...', min: 1, max: Infinity, upstream: 'own' },
+  operands: { usage: '<dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['wal verify /var/lib/etcd', 'verify the WAL of a stopped member'],
