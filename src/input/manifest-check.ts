@@ -4,18 +4,27 @@ import { openFile, readAt } from '../bytes/disk/source.ts';
 import { startSha256 } from '../bytes/hash/sha256.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { affectedBy, CODES, type ErrorCode, findingOf, type FindingSink, ToolError } from '../errors.ts';
-import type { Contents } from './contents.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
 
 export const REFETCH_HINT = 'fetch the bundle again from its source';
 
+/** Hints for a part that does not match. Unlike an archive, a directory may have been changed on purpose. */
+const HINTS = {
+  archive: REFETCH_HINT,
+  directory: `unpack the bundle again, or delete ${MANIFEST_NAME} if etcd or etcdkit has changed the files since`,
+};
+
+/** The files of one bundle. Part names are relative to `directory`. */
 interface UnpackedParts {
-  /** Path of the archive, for findings. */
-  archive: string;
+  /** Path of the archive or of the unpacked directory, for findings. */
+  origin: string;
+  /** The directory that holds the manifest. */
   directory: string;
-  contents: Contents;
-  /** Size of each unpacked part in bytes, by name. */
+  /** Returns whether a part belongs to the input. */
+  isWanted: (name: string) => boolean;
+  /** Size of each wanted part in bytes, by name. */
   sizes: ReadonlyMap<string, number>;
+  container: keyof typeof HINTS;
   /** Whether the archive was read without an error. */
   isWhole: boolean;
 }
@@ -29,10 +38,18 @@ export async function checkBundle(
   sink: FindingSink,
   signal: AbortSignal | undefined,
 ): Promise<Manifest | undefined> {
-  // Unpacking stops at a second database, so the parts are incomplete.
-  if (!parts.sizes.has(MANIFEST_NAME) || parts.contents.isAmbiguous) return undefined;
   const manifest = readManifest(join(parts.directory, MANIFEST_NAME), sink);
-  if (!manifest) return undefined;
+  if (manifest) await checkManifest(manifest, parts, sink, signal);
+  return manifest;
+}
+
+/** Like `checkBundle`, for a manifest that has been read. */
+export async function checkManifest(
+  manifest: Manifest,
+  parts: UnpackedParts,
+  sink: FindingSink,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   await checkParts(manifest, parts, sink, signal);
   for (const { code, message } of manifest.damage) {
     sink({
@@ -42,10 +59,10 @@ export async function checkBundle(
       message: `the input was damaged when it was bundled: ${code}: ${message}`,
     });
   }
-  return manifest;
 }
 
-function readManifest(path: string, sink: FindingSink): Manifest | undefined {
+/** Returns the manifest at `path`. Reports an invalid one, and ignores that of another program. Throws `io.` errors. */
+export function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   using source = openFile(path);
   // An oversized manifest is cut off one byte after the limit, so it remains invalid.
   const bytes = readAt(source, 0, Math.min(source.size, MANIFEST_SIZE_MAX + 1));
@@ -71,7 +88,7 @@ function isForeign(bytes: Uint8Array): boolean {
 
 async function checkParts(
   manifest: Manifest,
-  { archive, directory, contents, sizes, isWhole }: UnpackedParts,
+  { origin, directory, isWanted, sizes, container, isWhole }: UnpackedParts,
   sink: FindingSink,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -79,19 +96,18 @@ async function checkParts(
     sink({
       code: 'bundle.part',
       severity: 'lossy',
-      where: { file: archive },
+      where: { file: origin },
       message: `${name} ${problem}`,
-      hint: REFETCH_HINT,
+      hint: HINTS[container],
     });
   const unlisted = new Set(sizes.keys());
-  unlisted.delete(MANIFEST_NAME);
   for (const { name, sizeBytes, sha256 } of manifest.parts) {
-    if (!contents.isWanted(name)) continue;
+    if (!isWanted(name)) continue;
     unlisted.delete(name);
     const size = sizes.get(name);
     // A read error explains a missing or short part, and has been reported.
     if (size !== sizeBytes && !isWhole) continue;
-    if (size === undefined) found(name, 'is in the manifest, but missing from the archive');
+    if (size === undefined) found(name, `is in the manifest, but missing from the ${container}`);
     else if (size !== sizeBytes) found(name, `has ${size} bytes, but the manifest says ${sizeBytes}`);
     else {
       new Pacer({ signal }).check();

@@ -1,4 +1,5 @@
 /** Unpacks the wanted parts of an archive and records them in `Contents`. */
+import { basename } from 'node:path/posix';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { Part } from '../format/archive/reader.ts';
 import type { Contents } from './contents.ts';
@@ -13,6 +14,7 @@ export class PartWriter {
   readonly #pacer: Pacer;
   readonly #writtenAt: Date;
   readonly #sizes = new Map<string, number>();
+  readonly #manifests = new Set<string>();
 
   /** Each file is recorded in `contents` and gets the mtime `writtenAt`. */
   constructor(
@@ -28,12 +30,17 @@ export class PartWriter {
     this.#pacer.check();
   }
 
-  /** Number of wanted files, without the manifest. */
+  /** Number of wanted files, without the manifests. */
   get count(): number {
-    return this.#sizes.size - Number(this.#sizes.has(MANIFEST_NAME));
+    return this.#sizes.size - this.#manifests.size;
   }
 
-  /** Bytes written for each wanted file and for the manifest. */
+  /** Names of the manifests in any directory of the archive. */
+  get manifests(): string[] {
+    return [...this.#manifests];
+  }
+
+  /** Bytes written for each wanted file and for each manifest. */
   get sizes(): ReadonlyMap<string, number> {
     return this.#sizes;
   }
@@ -52,12 +59,13 @@ export class PartWriter {
 
   /** Unpacks a part. Throws its read errors and `io.` errors; the bytes read until then remain on disk. */
   async add(part: Part): Promise<void> {
-    // The manifest is needed for any selection, and is never selected itself.
-    const isManifest = part.name === MANIFEST_NAME;
+    // A manifest may be needed for any selection, and is never selected itself.
+    const isManifest = basename(part.name) === MANIFEST_NAME;
     if (!isManifest && !this.#contents.isWanted(part.name)) return;
     const file =
       isManifest || this.isWanted(part) ? this.#files.create(part.name, this.#writtenAt) : undefined;
     this.#sizes.set(part.name, 0);
+    if (isManifest) this.#manifests.add(part.name);
     const head = new Uint8Array(HEAD_SIZE);
     let size = 0;
     try {

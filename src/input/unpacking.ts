@@ -3,11 +3,12 @@
  * bytes are kept. If the archive has several databases, unpacking stops and the error lists them.
  */
 import { statSync } from 'node:fs';
-import { join } from 'node:path/posix';
+import { basename, join } from 'node:path/posix';
 import { pathArgument } from '../bytes/text/shell.ts';
-import { CorruptError, type Finding, findingOf, ToolError, UsageError } from '../errors.ts';
+import { CorruptError, type Finding, findingOf, type FindingSink, ToolError, UsageError } from '../errors.ts';
 import { type ArchiveLimits, readParts } from '../format/archive/reader.ts';
 import { kindOfPath } from '../format/datadir.ts';
+import { emptyFile } from '../store/database.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import type { Context } from './context.ts';
@@ -82,11 +83,8 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     keep(error);
   }
   const isAll = inner === '';
-  const unpacked = { archive: path, directory, contents, sizes: writer.sizes, isWhole: failures.size === 0 };
-  const manifest = await checkBundle(unpacked, (finding) => damage.push(finding), signal);
-  // The bundle of a database file has no WAL. In any other archive, a lone `snap/db` beside a manifest is a member.
-  if (isAll && writer.count > 0 && writer.sizes.has(MANIFEST_NAME) && manifest?.kind !== 'database')
-    contents.add(MANIFEST_NAME, new Uint8Array(0));
+  const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
+  const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
   // If the user requested a path inside the archive, findings about skipped entries are not treated as errors here.
   if (writer.count === 0) {
     const relevant = damage.filter(({ code }) => isAll || code !== 'bundle.entry');
@@ -96,6 +94,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     );
   }
   const name = chosen(contents, packed, writer.count);
+  if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   const place = join(directory, name);
   // If a single file was selected, a skipped entry matters only if its name collides with that file's name.
   const isFile = statSync(place).isFile();
@@ -112,6 +111,46 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     damage: counted,
     manifest,
   };
+}
+
+interface Selection {
+  packed: PackedFile;
+  contents: Contents;
+  writer: PartWriter;
+  /** Whether the archive was read without an error. */
+  isWhole: boolean;
+}
+
+/** Checks the selected files against the nearest manifest above them. Returns that manifest if it is valid. */
+async function checkSelection(
+  { packed, contents, writer, isWhole }: Selection,
+  sink: FindingSink,
+  signal: AbortSignal | undefined,
+): Promise<Manifest | undefined> {
+  // Unpacking stops at a second database, so the parts are incomplete.
+  if (contents.isAmbiguous) return undefined;
+  const [selected] = contents.choices;
+  const [prefix] = writer.manifests
+    .map((name) => name.slice(0, -MANIFEST_NAME.length))
+    .filter((one) => selected === undefined || `${selected}/`.startsWith(one))
+    .sort((a, b) => b.length - a.length);
+  if (prefix === undefined) return undefined;
+  const below = [...writer.sizes].filter(
+    ([name]) => name.startsWith(prefix) && basename(name) !== MANIFEST_NAME,
+  );
+  const parts = {
+    origin: packed.path,
+    container: 'archive',
+    directory: join(packed.directory, prefix),
+    isWanted: (name: string) => contents.isWanted(prefix + name),
+    sizes: new Map(below.map(([name, size]) => [name.slice(prefix.length), size])),
+    isWhole,
+  } as const;
+  const manifest = await checkBundle(parts, sink, signal);
+  // The bundle of a database file has no WAL. In any other archive, a lone `snap/db` beside a manifest is a member.
+  if (writer.count > 0 && parts.isWanted(MANIFEST_NAME) && manifest?.kind !== 'database')
+    contents.add(prefix + MANIFEST_NAME, new Uint8Array(0));
+  return manifest;
 }
 
 /** Returns the only candidate. Throws if there are none or several. */

@@ -17,7 +17,7 @@ import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { runProgram } from '../cli/program.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';
-import { type Entry, saying, tarGz, untarGz } from '../support/bundles.ts';
+import { altered, bundledMember, type Entry, saying, tarGz, untarGz } from '../support/bundles.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
@@ -258,4 +258,95 @@ test('does not pass over a database or a WAL beside a good backup', async (t) =>
 
 test('refuses to change standard input in place', () => {
   assert.throws(() => inPlacePathOf('-', 'defrag'), { code: 'kind.packed' });
+});
+
+test('checks the manifest of a bundle below a folder', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  const member = await bundledMember(scratch(t));
+  const below = (folder: string, entries: Entry[]): Entry[] =>
+    entries.map(({ name, bytes }) => ({ name: `${folder}/${name}`, bytes }));
+  const firstCodeOf = async (inner: string): Promise<string | undefined> =>
+    (await verifySnapshot(join(path, inner), {}, context)).findings[0]?.code;
+  writeFileSync(path, await tarGz([{ name: 'README', bytes: Buffer.from('x') }, ...below('top', member)]));
+  assert.equal(await firstCodeOf(''), undefined);
+  writeFileSync(path, await tarGz(below('top/bad', altered(member))));
+  assert.equal(await firstCodeOf(''), 'bundle.part');
+  writeFileSync(path, await tarGz([...below('good', member), ...below('bad', altered(member))]));
+  assert.equal(await firstCodeOf('good'), undefined);
+  for (const inner of ['bad', 'bad/member', 'bad/member/snap/db'])
+    assert.equal(await firstCodeOf(inner), 'bundle.part', inner);
+});
+
+test('reports a bundle without its database as damage that can be recovered', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  const member = await bundledMember(scratch(t));
+  writeFileSync(path, await tarGz(member.filter(({ name }) => name !== 'member/snap/db')));
+  const report = await verifySnapshot(path, {}, context);
+  assert.equal(worstOutcome([report]), 'damage');
+  assert.match(adviceText(report.next), /etcdkit recover/);
+});
+
+test('compares the database with the WAL although a part is altered', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  writeFileSync(path, await tarGz(altered(await bundledMember(scratch(t)))));
+  const { findings } = await verifySnapshot(path, {}, context);
+  assert.equal(findings[0]?.code, 'bundle.part');
+  assert.ok(findings.some(({ layer, code }) => layer === 'log' && code.startsWith('agreement.')));
+});
+
+test('counts the manifest as checked', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  const member = await bundledMember(scratch(t));
+  writeFileSync(path, await tarGz(member));
+  const { bytes } = await verifySnapshot(path, {}, context);
+  assert.deepEqual(bytes.at(-1), { what: 'manifest', bytes: member[0]!.bytes.length, status: 'checked' });
+});
+
+test('db check does not count a note in the manifest as an error', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  const [first, ...rest] = await bundledMember(scratch(t));
+  const manifest = decodeManifest(first!.bytes);
+  manifest.damage.push({ code: 'agreement.content', message: 'a value differs' });
+  writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
+  const { stdout, stderr, exitCode } = runProgram(['db', 'check', path]);
+  assert.deepEqual([stdout, exitCode], ['OK\n', 0]);
+  assert.match(stderr, /^Note: bundle\.manifest/m);
+});
+
+test('does not bundle a bundle whose manifest contradicts its data', async (t) => {
+  const [path, file] = [join(scratch(t), 'b.tar.gz'), join(scratch(t), 'again.tar')];
+  const [first, ...rest] = await bundledMember(scratch(t));
+  const manifest = { ...decodeManifest(first!.bytes), revision: 1 };
+  writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
+  await assert.rejects(
+    createBundle({ paths: [path], to: { file }, container: 'tar', madeWith: 'a test' }, context),
+    {
+      name: 'CorruptError',
+      code: 'bundle.manifest',
+    },
+  );
+});
+
+test('applies the size limit to a stream that is not compressed', async (t) => {
+  const backup = fixture('snap/snap-3.6.db');
+  const archive = join(scratch(t), 'b.tar');
+  writeFileSync(archive, tarOf({ 'b.db': readFileSync(backup) }));
+  for (const path of [backup, archive]) {
+    const { length } = readFileSync(path);
+    const firstCodeOf = async (sizeBytesMax: number): Promise<string | undefined> => {
+      const options = { isCommand: true, limits: { sizeBytesMax } };
+      return (await verifySnapshot(`cat ${JSON.stringify(path)}`, options, context)).findings[0]?.code;
+    };
+    assert.equal(await firstCodeOf(length), undefined);
+    assert.equal(await firstCodeOf(length - 1), 'bundle.bomb');
+  }
+});
+
+test('names standard input if it is empty or given twice', () => {
+  assert.match(runProgram(['status', '-']).stderr, /^Error: standard input is empty$/m);
+  for (const command of ['verify', 'compare', 'recover']) {
+    const { stderr, exitCode } = runProgram([command, '-', '-']);
+    assert.match(stderr, /standard input can be read only once/);
+    assert.equal(exitCode, 2);
+  }
 });

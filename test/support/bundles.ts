@@ -6,7 +6,10 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { writeArchive } from '../../src/format/archive/writer.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { MANIFEST_NAME } from '../../src/input/manifest.ts';
+import { createBundle } from '../../src/ops/bundle/create.ts';
+import { fixture } from './fixtures.ts';
 
 export interface Entry {
   name: string;
@@ -24,6 +27,25 @@ export async function tarGz(entries: readonly Entry[], level = 1): Promise<Buffe
   const chunks: Uint8Array[] = [];
   await writeArchive(files, 'tar', (chunk) => void chunks.push(chunk));
   return gzipSync(Buffer.concat(chunks), { level });
+}
+
+/** Bundles a real member into `folder`, and returns the entries. The manifest is the first. */
+export async function bundledMember(folder: string): Promise<Entry[]> {
+  const file = join(folder, 'member.tar.gz');
+  const paths = [fixture('datadir/learners-3.5.19.tar.gz')];
+  await createBundle({ paths, to: { file }, container: 'tar.gz', madeWith: 'a test' }, plainContext());
+  return await untarGz(readFileSync(file));
+}
+
+/** Changes the value `v` to `w` in the database of {@link bundledMember}. Its pages remain valid. */
+export function altered(entries: readonly Entry[]): Entry[] {
+  return entries.map(({ name, bytes }) => {
+    if (name !== 'member/snap/db') return { name, bytes };
+    return {
+      name,
+      bytes: Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll('*\x01v', '*\x01w'), 'latin1'),
+    };
+  });
 }
 
 /** Returns all files under a directory. */
