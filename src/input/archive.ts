@@ -1,18 +1,7 @@
-/** Finds the archive or the unpacked bundle that a path refers to. The path may continue inside, as in `a.tar/member`. */
+/** Finds the archive that a path refers to. The path may continue inside the archive, as in `a.tar/member`. */
 import { type Stats, statSync } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, relative, sep } from 'node:path';
 import { containerOf } from '../format/archive/container.ts';
-import { MANIFEST_NAME } from './manifest.ts';
-
-/** The paths within a bundle that can be an input. */
-const BUNDLE_INPUTS = ['', 'member', 'member/wal', 'member/snap/db', 'snapshot.db'];
-
-export interface BundlePath {
-  /** The directory that holds the manifest. */
-  directory: string;
-  /** Path below `directory`, with slashes. Empty for the whole bundle. */
-  inner: string;
-}
 
 export interface PackedPath {
   /** Path of the archive, or the label of a stream. */
@@ -36,17 +25,6 @@ export function archiveOf(path: string): PackedPath | undefined {
     }
     if (at === dirname(at)) return undefined;
   }
-}
-
-/** Returns the directory with a manifest that `path` names or is a part of. Does not read the manifest. */
-export function unpackedBundleOf(path: string): BundlePath | undefined {
-  if (!statOf(path)) return undefined;
-  for (const inner of BUNDLE_INPUTS) {
-    const directory = join(path, inner.replaceAll(/[^/]+/g, '..'));
-    const isPart = resolve(directory, inner) === resolve(path);
-    if (isPart && statOf(join(directory, MANIFEST_NAME))?.isFile()) return { directory, inner };
-  }
-  return undefined;
 }
 
 function statOf(path: string): Stats | undefined {

@@ -14,14 +14,13 @@ import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
 import { type InputKind, type InputPaths, recognise, recogniseWal, type WalPaths } from '../member/paths.ts';
-import { archiveOf, unpackedBundleOf } from './archive.ts';
+import { archiveOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
 import type { LevelCheck } from './level.ts';
 import type { Manifest } from './manifest.ts';
 import type { Scratch } from './scratch.ts';
 import { type SourceOptions, streamSourceOf } from './sources.ts';
-import type { BundleCheck } from './unpacked-bundle.ts';
 
 export interface InputOptions extends SourceOptions {
   /** Limits on archives that replace the defaults. */
@@ -33,12 +32,6 @@ export interface InputOptions extends SourceOptions {
    * it at all. The option is ignored for archives.
    */
   skipsLevelCopy?: boolean;
-}
-
-/** The results of opening an input. A plain file or directory has none. */
-interface Opening {
-  scratch?: Scratch;
-  bundle?: BundleCheck;
 }
 
 /** Stands for a stream in messages and in suggested commands, because a stream cannot be read again. */
@@ -59,24 +52,12 @@ export async function openInput(
     ? { path: source.label, inner: '', openStream: () => source.open(operand, context) }
     : archiveOf(operand);
   if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
-    return new OpenedInput(operand, options, context, await checkLocalBundle(operand, options, context));
+    return new OpenedInput(operand, options, context);
   const { Scratch } = await import('./scratch.ts');
   const name = displayNameOf(operand, options);
   const scratch = new Scratch(name, context);
   await scratch.fill(archive, options.limits);
-  return new OpenedInput(name, options, scratch.context, { scratch });
-}
-
-/** Checks a local path against the manifest, if it is part of an unpacked bundle. */
-async function checkLocalBundle(
-  path: string,
-  { walDir }: InputOptions,
-  { signal }: Context,
-): Promise<Opening> {
-  const bundle = unpackedBundleOf(path);
-  if (!bundle) return {};
-  const { checkUnpackedBundle } = await import('./unpacked-bundle.ts');
-  return { bundle: await checkUnpackedBundle(bundle, { walDir, signal }) };
+  return new OpenedInput(name, options, scratch.context, scratch);
 }
 
 /** Returns the name by which a suggested command refers to the input. */
@@ -103,23 +84,22 @@ export class OpenedInput implements Disposable {
   readonly databaseCopy: string | undefined;
   /** Checks the original LevelDB files instead of their bbolt copy. Undefined if the database is not a LevelDB. */
   readonly level: LevelCheck | undefined;
-  /** All findings from unpacking, copying and the comparison with a manifest. */
+  /** All findings from unpacking and copying. */
   readonly damage: readonly Finding[];
   /** The findings in `damage` that a check with {@link level} would not report again. */
   readonly ownDamage: readonly Finding[];
   readonly #scratch: Scratch | undefined;
   #files: InputPaths | undefined;
 
-  constructor(name: string, { walDir }: InputOptions, context: Context, { scratch, bundle }: Opening = {}) {
-    const { path = name, copy } = scratch ?? {};
-    const { damage = [], manifest } = scratch ?? bundle ?? {};
+  constructor(name: string, { walDir }: InputOptions, context: Context, scratch?: Scratch) {
+    const { path = name, damage = [], copy } = scratch ?? {};
     this.#scratch = scratch;
     this.name = name;
     this.path = copy?.directory === path ? copy.file : path;
     this.context = context;
     this.isUnpacked = path !== name;
     this.archivePath = scratch?.archivePath;
-    this.manifest = manifest;
+    this.manifest = scratch?.manifest;
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;

@@ -8,15 +8,9 @@ import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from 
 
 export const REFETCH_HINT = 'fetch the bundle again from its source';
 
-/** Hints for a part that does not match. Unlike an archive, a directory may have been changed on purpose. */
-const HINTS = {
-  archive: REFETCH_HINT,
-  directory: `unpack the bundle again, or delete ${MANIFEST_NAME} if etcd or etcdkit has changed the files since`,
-};
-
 /** The files of one bundle. Part names are relative to `directory`. */
 interface UnpackedParts {
-  /** Path of the archive or of the unpacked directory, for findings. */
+  /** Path of the archive, for findings. */
   origin: string;
   /** The directory that holds the manifest. */
   directory: string;
@@ -24,7 +18,6 @@ interface UnpackedParts {
   isWanted: (name: string) => boolean;
   /** Size of each wanted part in bytes, by name. */
   sizes: ReadonlyMap<string, number>;
-  container: keyof typeof HINTS;
   /** Whether the archive was read without an error. */
   isWhole: boolean;
 }
@@ -39,17 +32,7 @@ export async function checkBundle(
   signal: AbortSignal | undefined,
 ): Promise<Manifest | undefined> {
   const manifest = readManifest(join(parts.directory, MANIFEST_NAME), sink);
-  if (manifest) await checkManifest(manifest, parts, sink, signal);
-  return manifest;
-}
-
-/** Like `checkBundle`, for a manifest that has been read. */
-export async function checkManifest(
-  manifest: Manifest,
-  parts: UnpackedParts,
-  sink: FindingSink,
-  signal: AbortSignal | undefined,
-): Promise<void> {
+  if (!manifest) return undefined;
   await checkParts(manifest, parts, sink, signal);
   for (const { code, message } of manifest.damage) {
     sink({
@@ -59,10 +42,11 @@ export async function checkManifest(
       message: `the input was damaged when it was bundled: ${code}: ${message}`,
     });
   }
+  return manifest;
 }
 
 /** Returns the manifest at `path`. Reports an invalid one, and ignores that of another program. Throws `io.` errors. */
-export function readManifest(path: string, sink: FindingSink): Manifest | undefined {
+function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   using source = openFile(path);
   // An oversized manifest is cut off one byte after the limit, so it remains invalid.
   const bytes = readAt(source, 0, Math.min(source.size, MANIFEST_SIZE_MAX + 1));
@@ -88,7 +72,7 @@ function isForeign(bytes: Uint8Array): boolean {
 
 async function checkParts(
   manifest: Manifest,
-  { origin, directory, isWanted, sizes, container, isWhole }: UnpackedParts,
+  { origin, directory, isWanted, sizes, isWhole }: UnpackedParts,
   sink: FindingSink,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -98,7 +82,7 @@ async function checkParts(
       severity: 'lossy',
       where: { file: origin },
       message: `${name} ${problem}`,
-      hint: HINTS[container],
+      hint: REFETCH_HINT,
     });
   const unlisted = new Set(sizes.keys());
   for (const { name, sizeBytes, sha256 } of manifest.parts) {
@@ -107,7 +91,7 @@ async function checkParts(
     const size = sizes.get(name);
     // A read error explains a missing or short part, and has been reported.
     if (size !== sizeBytes && !isWhole) continue;
-    if (size === undefined) found(name, `is in the manifest, but missing from the ${container}`);
+    if (size === undefined) found(name, 'is in the manifest, but missing from the archive');
     else if (size !== sizeBytes) found(name, `has ${size} bytes, but the manifest says ${sizeBytes}`);
     else {
       new Pacer({ signal }).check();

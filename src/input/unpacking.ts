@@ -140,7 +140,6 @@ async function checkSelection(
   );
   const parts = {
     origin: packed.path,
-    container: 'archive',
     directory: join(packed.directory, prefix),
     isWanted: (name: string) => contents.isWanted(prefix + name),
     sizes: new Map(below.map(([name, size]) => [name.slice(prefix.length), size])),

@@ -294,14 +294,6 @@ test('compares the database with the WAL although a part is altered', async (t) 
   assert.ok(findings.some(({ layer, code }) => layer === 'log' && code.startsWith('agreement.')));
 });
 
-test('counts the manifest as checked', async (t) => {
-  const path = join(scratch(t), 'b.tar.gz');
-  const member = await bundledMember(scratch(t));
-  writeFileSync(path, await tarGz(member));
-  const { bytes } = await verifySnapshot(path, {}, context);
-  assert.deepEqual(bytes.at(-1), { what: 'manifest', bytes: member[0]!.bytes.length, status: 'checked' });
-});
-
 test('db check does not count a note in the manifest as an error', async (t) => {
   const path = join(scratch(t), 'b.tar.gz');
   const [first, ...rest] = await bundledMember(scratch(t));
