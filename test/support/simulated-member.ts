@@ -11,12 +11,14 @@ import { type InternalRaftRequest, internalRaftRequest } from '../../src/format/
 import { formatSnapName } from '../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
+import { receivedName } from '../../src/member/start.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { Applier, type CommittedEntry } from '../../src/store/apply/applier.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { MvccStore } from '../../src/store/mvcc/store.ts';
 import { snapFile } from '../check/directories.ts';
 import { MEMBER, text } from '../store/database-builder.ts';
+import { appendTo } from './member-copy.ts';
 import { scratch } from './scratch.ts';
 
 export type Request = MessageInit<InternalRaftRequest>;
@@ -41,6 +43,8 @@ export const walPath = (dataDir: string): string => join(dataDir, 'member', 'wal
 export class SimulatedMember {
   readonly applier: Applier;
   readonly backend: BoltBackend;
+  /** Term of the next entries. */
+  term = TERM;
   readonly #entries: CommittedEntry[] = [];
   readonly #folder: string;
   readonly #id: bigint;
@@ -79,7 +83,7 @@ export class SimulatedMember {
       request instanceof Uint8Array
         ? request
         : internalRaftRequest.encode({ header: { id: 1n }, ...request });
-    const entry = { index: this.lastIndex + 1, term: TERM, type, data };
+    const entry = { index: this.lastIndex + 1, term: this.term, type, data };
     this.#entries.push(entry);
     return entry;
   }
@@ -100,6 +104,18 @@ export class SimulatedMember {
     return readFileSync(join(this.#folder, 'db')).subarray(0, this.backend.sizeBytes);
   }
 
+  /** Sends the current state to a directory of this member, as a leader does. A pending database is not yet renamed. */
+  async sendSnapshot(dataDir: string, { isPending = false } = {}): Promise<void> {
+    const snapshot = { index: this.lastIndex, term: this.term };
+    const snapDir = join(dataDir, 'member', 'snap');
+    writeFileSync(join(snapDir, isPending ? receivedName(snapshot.index) : 'db'), await this.commit());
+    writeFileSync(join(snapDir, formatSnapName(snapshot)), snapFile(snapshot));
+    appendTo(dataDir, (writer) => {
+      writer.snapshot(snapshot);
+      writer.state({ term: this.term, vote: 0n, commit: snapshot.index });
+    });
+  }
+
   /** Writes a new data directory and returns its path. */
   async directory(options: DirectoryOptions = {}): Promise<string> {
     const { firstIndex = 1, lastIndex = this.lastIndex, cuts = [] } = options;
@@ -107,7 +123,10 @@ export class SimulatedMember {
     const snapDir = join(dataDir, 'member', 'snap');
     for (const path of [snapDir, walPath(dataDir)]) mkdirSync(path, { recursive: true });
     writeFileSync(databasePath(dataDir), options.database ?? (await this.commit()));
-    const snapshot = firstIndex > 1 ? { index: firstIndex, term: TERM } : { index: 0, term: 0 };
+    const snapshot =
+      firstIndex > 1
+        ? { index: firstIndex, term: this.#entries[firstIndex - 1]?.term ?? this.term }
+        : { index: 0, term: 0 };
     if (firstIndex > 1) writeFileSync(join(snapDir, formatSnapName(snapshot)), snapFile(snapshot));
 
     let crc = 0;
@@ -126,7 +145,7 @@ export class SimulatedMember {
       writer.metadata({ nodeId: this.#id, clusterId: this.#id + 1n });
       if (start === 1) writer.snapshot(snapshot);
       for (const entry of this.#entries.slice(start - 1, end)) writer.entry(entry);
-      writer.state({ term: TERM, vote: this.#id, commit: end });
+      writer.state({ term: this.term, vote: this.#id, commit: end });
       if (start === snapshot.index) writer.snapshot(snapshot);
       writer.close();
       crc = writer.crc;

@@ -72,6 +72,20 @@ export function countWrites(entries: Iterable<WalEntry>): number {
   return count;
 }
 
+/** Returns the highest number of revisions that the entries can produce. An entry that does not decode counts as one. */
+export function countPossibleRevisions(entries: Iterable<WalEntry>): number {
+  let count = 0;
+  for (const entry of entries) {
+    try {
+      if (writeOf(v3RequestOf(entry))) count++;
+    } catch (error) {
+      if (!(error instanceof CorruptError)) throw error;
+      count++;
+    }
+  }
+  return count;
+}
+
 /** Returns the puts, deletes and reads in all branches of an operation. */
 export function flatten(op: RequestOp): RequestOp[] {
   return op.requestTxn ? [...op.requestTxn.success, ...op.requestTxn.failure].flatMap(flatten) : [op];

@@ -36,12 +36,19 @@ export function compareText(report: CompareReport): string {
   else if (members.length > 1) text += 'No two members share a revision, so their data cannot be compared\n';
   text += report.conflicts.map(conflictText).join('');
   text += divergences.map(divergenceText).join('');
-  const best = ranking.filter(({ rank }) => rank === 1).map(({ member }) => member);
-  text += `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}\n`;
+  text += recommendationText(report);
   for (const { rank, member, reasons } of ranking)
     text += line(String(rank), [member.path, reasons.join('; ')].filter((part) => part !== '').join(': '));
   if (completeness) text += line('', completenessText(completeness));
   return text;
+}
+
+/** Returns the heading of the ranking. The runbooks take the member to keep from a line that begins with `Keep`. */
+function recommendationText({ isForked, ranking, agreement }: CompareReport): string {
+  if (isForked)
+    return 'Choose the member to keep: these have different histories, as after a wipe or a restore\n';
+  const best = ranking.filter(({ rank }) => rank === 1).map(({ member }) => member);
+  return `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}\n`;
 }
 
 function isContested(best: readonly ComparedMember[], agreement: Agreement | undefined): boolean {
@@ -91,7 +98,7 @@ function agreementText({ revision, compactRevision, isAsServed, groups, leftOut 
 }
 
 function conflictText({ members, kind }: Conflict): string {
-  if (kind === 'entries') return line('differ', `the WALs of ${listed(members)} hold different entries`);
+  if (kind === 'entries') return line('differ', `${listed(members)} have committed different entries`);
   const positions = members.map(
     ({ path, revision, applied }) => `${path} has revision ${revision} at entry ${applied!.index}`,
   );

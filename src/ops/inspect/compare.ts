@@ -24,6 +24,8 @@ export interface CompareReport {
   divergences: MemberDivergence[];
   /** Pairs of undamaged members that cannot be of one history. */
   conflicts: Conflict[];
+  /** Whether members come from different raft logs. No member is then recommended. */
+  isForked: boolean;
   /** Members from best to worst. Empty if there are several clusters. */
   ranking: RankedMember[];
   /** Whether the best-ranked member has every acknowledged write. Undefined if there is no WAL to decide this from. */
@@ -62,6 +64,7 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
       clusters,
       agreement: undefined,
       conflicts: [],
+      isForked: false,
       divergences: [],
       ranking: [],
       completeness: undefined,
@@ -69,7 +72,8 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
   }
   const conflicts = await findConflicts(members, inputs);
   const agreement = await findAgreement(members, conflicts, open, context);
-  const ranking = rankMembers(members, agreement);
+  const isForked = conflicts.some(({ kind }) => kind === 'entries');
+  const ranking = rankMembers(members, agreement, { isForked });
   const divergences = agreement ? await findDivergences(agreement, ranking, open, context) : [];
   const versions = agreement?.groups.filter((group) =>
     group.members.some(({ damageCount }) => damageCount === 0),
@@ -77,7 +81,7 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
   const completeness = judgeCompleteness(ranking, {
     isSplit: conflicts.length > 0 || (versions?.length ?? 0) > 1,
   });
-  return { members, clusters, agreement, conflicts, divergences, ranking, completeness };
+  return { members, clusters, agreement, conflicts, isForked, divergences, ranking, completeness };
 }
 
 /**

@@ -11,6 +11,7 @@ import { memberOf, unpackSparsely } from '../../check/directories.ts';
 import { commit, hurry } from '../../check/writer.ts';
 import { buildDatabase, compactedAt, type Pair, put } from '../../store/database-builder.ts';
 import { fixture, VERSIONS } from '../../support/fixtures.ts';
+import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
@@ -159,6 +160,75 @@ describe('members with equal hashes at their common revision', () => {
     assert.equal(await groupCount(await memberWith(t, 3), await memberWith(t, 2, 2)), 2);
     assert.equal(await groupCount(await memberWith(t, 3), await memberWith(t, 1)), 1);
   });
+
+  test('differ if the one with more revisions is ahead only by entries that write nothing', async (t) => {
+    const [behind, ahead] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+    behind.apply(write, { put: { ...write.put, lease: 1n } }, { leaseGrant: { id: 1n, ttl: 60n } });
+    ahead.apply(write, write, { leaseGrant: { id: 1n, ttl: 60n } }, { leaseGrant: { id: 2n, ttl: 60n } });
+    const paths = [await behind.directory({ firstIndex: 5 }), await ahead.directory({ firstIndex: 5 })];
+    const { conflicts, agreement } = await compare(paths);
+    assert.deepEqual([conflicts.map(({ kind }) => kind), agreement?.groups.length], [['revisions'], 2]);
+  });
+
+  test('differ, and none is recommended, if a wiped majority has a higher term at a lower index', async (t) => {
+    const [wiped, intact] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+    wiped.term = 4;
+    wiped.apply({ leaseGrant: { id: 1n, ttl: 60n } });
+    for (let i = 0; i < 20; i++) intact.apply(write);
+    const paths = [
+      await wiped.directory(),
+      await wiped.directory(),
+      await intact.directory({ firstIndex: 15 }),
+    ];
+    for (const given of [paths, paths.toReversed()]) {
+      const report = await compare(given);
+      assert.deepEqual([report.agreement?.groups.length, report.completeness?.isComplete], [2, false]);
+      assert.deepEqual(order(report)[0], [1, paths[2]]);
+      assert.doesNotMatch(compareText(report), /^Keep/m);
+    }
+  });
+
+  test('differ by an uncommitted entry only if its leader lacked committed ones', async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(write);
+    const deposed = await member.directory();
+    appendTo(deposed, (writer) => {
+      writer.entry({ index: 4, term: 3, type: 0, data: new Uint8Array() });
+      writer.state({ term: 3, vote: 0n, commit: 3 });
+    });
+    member.apply(write, write);
+    const current = await member.directory();
+    assert.equal((await compare([deposed, current])).isForked, true);
+    // A leader of term 4 may have committed the entries of term 2.
+    appendTo(current, (writer) => writer.state({ term: 4, vote: 0n, commit: 5 }));
+    assert.deepEqual((await compare([deposed, current])).conflicts, []);
+  });
+});
+
+describe('a member that caught up by a raft snapshot', () => {
+  const write = { put: { key: Buffer.from('order'), value: Buffer.from('paid') } };
+
+  for (const isPending of [false, true]) {
+    for (const tailCount of [0, 10]) {
+      test(`is ranked by it, with ${tailCount} dead entries${isPending ? ' and a pending database' : ''}`, async (t) => {
+        const member = await SimulatedMember.start(t);
+        member.apply(write);
+        const caughtUp = await member.directory();
+        appendTo(caughtUp, (writer) => {
+          for (let i = 0; i < tailCount; i++)
+            writer.entry({ index: 4 + i, term: 2, type: 0, data: new Uint8Array() });
+        });
+        member.term = 3;
+        member.apply(write);
+        const behind = await member.directory();
+        member.apply(write, write);
+        await member.sendSnapshot(caughtUp, { isPending });
+        const { ranking, conflicts } = await compare([behind, caughtUp]);
+        const { path, last } = ranking[0]!.member;
+        assert.deepEqual([path, last, conflicts], [caughtUp, { term: 3, index: 6 }, []]);
+      });
+    }
+  }
 });
 
 test('does not promise every acknowledged write while a member runs', async (t) => {

@@ -1,12 +1,15 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
+import { join } from 'node:path';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../errors.ts';
+import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { readFinalCluster } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
+import { readSnapDirectory } from '../../../member/snap-reader.ts';
 import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
@@ -39,7 +42,7 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   schemaVersion: string | undefined;
   /** Last entry applied to the database. */
   applied: WalPosition | undefined;
-  /** Last entry in the WAL, or undefined if there is no WAL. */
+  /** Last entry of the member's raft log, which a raft snapshot may cover. Undefined if there is no WAL. */
   last: WalPosition | undefined;
   /** Commit index recorded in the WAL. */
   commit: number | undefined;
@@ -65,7 +68,8 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];
-  const { logLastIndex: lastIndex, revision: lastRevision } = facts;
+  const { revision: lastRevision } = facts;
+  const applied = consistentIndex === undefined ? undefined : { term, index: consistentIndex };
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
   const cluster = stored && (await readFinalCluster(stored.schema, files, pacer));
@@ -83,12 +87,41 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     voterIds: cluster?.members.flatMap(({ id, isLearner }) => (isLearner ? [] : id)) ?? [],
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
-    applied: consistentIndex === undefined ? undefined : { term, index: consistentIndex },
-    last: lastIndex === undefined ? undefined : { term: facts.logLastTerm!, index: lastIndex },
+    applied,
+    last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),
     commit: facts.logCommit,
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,
   };
+}
+
+/** Returns the committed positions that a member holds outside its WAL: its raft snapshots and its database. */
+function committedOf(
+  { files: { memberDir } }: OpenedInput,
+  { logCommit }: VerifyReport['facts'],
+  applied: WalPosition | undefined,
+): WalPosition[] {
+  if (memberDir === undefined || logCommit === undefined) return [];
+  const { snaps } = readSnapDirectory(join(memberDir, SNAP_DIRECTORY));
+  // A snapshot above the commit index was left by a crash, and etcd ignores it.
+  return [...snaps.filter(({ index }) => index <= logCommit), ...(applied ? [applied] : [])];
+}
+
+/**
+ * Returns the end of the raft log. A member that caught up by a raft snapshot lacks the entries that it covers, and its
+ * last entries may be a longer tail of an earlier term, which was never committed.
+ */
+function lastPositionOf(
+  { logLastIndex, logLastTerm = 0 }: VerifyReport['facts'],
+  committed: readonly WalPosition[],
+): WalPosition | undefined {
+  let last = logLastIndex === undefined ? undefined : { term: logLastTerm, index: logLastIndex };
+  for (const { term, index } of committed) {
+    if (last && index <= last.index && term <= last.term) continue;
+    // The database of etcd 3.4 has no term.
+    last = { term: term || (last?.term ?? 0), index };
+  }
+  return last;
 }
 
 /** Opens the database of a member; the caller closes it. */

@@ -1,6 +1,7 @@
 /**
  * Ranks members to choose the one to keep. Undamaged members that agree with the majority come first. Ties are broken
- * as in a raft election: by the term of the last entry, then by its index. This module does no I/O.
+ * as in a raft election: by the term of the last entry, then by its index. Among members of different raft
+ * logs, neither a majority nor a term is evidence, so the revision comes before both. This module does no I/O.
  */
 import type { Agreement } from './agreement.ts';
 import type { ComparedMember, WalPosition } from './member.ts';
@@ -22,8 +23,9 @@ interface Judged extends Omit<RankedMember, 'rank'> {
 export function rankMembers(
   members: readonly ComparedMember[],
   agreement: Agreement | undefined,
+  { isForked = false } = {},
 ): RankedMember[] {
-  const judged = members.map((member) => judge(member, members, agreement));
+  const judged = members.map((member) => judge(member, members, agreement, isForked));
   judged.sort((a, b) => compareMerits(b.merits, a.merits));
   return judged.map(({ member, reasons, merits }) => {
     const rank = judged.findIndex((other) => compareMerits(other.merits, merits) === 0) + 1;
@@ -40,6 +42,7 @@ function judge(
   member: ComparedMember,
   members: readonly ComparedMember[],
   agreement: Agreement | undefined,
+  isForked: boolean,
 ): Judged {
   const { damageCount, memberId, commit = 0, applied, revision } = member;
   const isAccused = members.some(({ corruptIds }) => memberId !== undefined && corruptIds.includes(memberId));
@@ -48,14 +51,16 @@ function judge(
   const reasons: string[] = [];
   if (damageCount > 0) reasons.push('it is damaged');
   if (isAccused) reasons.push('etcd raised the alarm CORRUPT for it');
+  if (isForked) reasons.push(`it has revision ${revision}`);
   if (vote) reasons.push(vote.reason);
-  if (place.index > 0) reasons.push(describePlace(member, members));
+  if (place.index > 0 && !isForked) reasons.push(describePlace(member, members));
   return {
     member,
     reasons,
     merits: [
       damageCount > 0 ? 0 : 1,
       isAccused ? 0 : 1,
+      isForked ? revision : 0,
       vote?.isLost ? 0 : 1,
       place.term,
       place.index,
