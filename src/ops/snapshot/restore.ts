@@ -19,6 +19,7 @@ import { type OpenedInput, openInput } from '../../input/input.ts';
 import { describePeers } from '../../member/membership.ts';
 import { recognise } from '../../member/paths.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
+import { originOf } from '../../store/schema/origin.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import { assertOutside } from '../output-path.ts';
 import { describeLosses, describeRecovery } from '../recover-summary.ts';
@@ -225,7 +226,9 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
     hasOwnDefaults(options) &&
     (await hasKubernetesData(database.source, new Pacer({ signal: context.signal })));
   const amount = requested ?? (isKubernetes ? 'auto' : 0);
-  const bump = await planBump(amount, { revision: facts.revision, original, oldDataDirs }, context);
+  const { revision } = facts;
+  const isDerived = originOf(facts.state, revision) !== undefined;
+  const bump = await planBump(amount, { revision, isDerived, original, oldDataDirs }, context);
   const edits = planEdits(cluster, facts, { target: targetVersion, bump });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const job: DatabaseJob = { database, facts, edits: edits.edits, layout, pacer };
@@ -314,11 +317,12 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
       lacksToken: isOneOfSeveral && options.token === undefined,
       lacksBump: isOneOfSeveral && options.bump === undefined,
       isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
+      isBumpComputed: bump !== undefined && typeof options.bump !== 'number',
       isRewound: options.until !== undefined && options.bump === undefined && !bump,
       hasUnconfirmedMembers:
         takesMembers(options) &&
         !plan.members &&
-        !TRAITS[facts.version].keepsBucketsCurrent &&
+        (!TRAITS[facts.version].keepsBucketsCurrent || facts.state.confState === undefined) &&
         cluster.members.length > 1,
       isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && plan.original.isDirectory,
     },

@@ -5,6 +5,7 @@
 import type { Source } from '../../../bytes/disk/source.ts';
 import { latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
+import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
 import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Context } from '../../../input/context.ts';
@@ -12,7 +13,7 @@ import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { isDataError, openBase } from '../../../state/base.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
-import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
+import { EMPTY_STORE_REVISION, newestRevision } from '../../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
@@ -25,8 +26,10 @@ const CLOCK_REVISION_MIN = 1e15;
 export interface OldRevision {
   path: string;
   revision: number;
-  /** Whether damage may hide the bump of an earlier restore. */
+  /** Whether the cluster may have had a bump that the input does not show. */
   isLowerBound: boolean;
+  /** Whether the reason for that is not damage: the input is empty, or ends before the backup. */
+  isOutdated?: boolean;
 }
 
 export interface Bump {
@@ -41,6 +44,8 @@ export interface Bump {
 interface BumpInputs {
   /** Revision of the backup. */
   revision: number;
+  /** Whether etcdkit derived the backup, so that it can be ahead of every member. */
+  isDerived?: boolean;
   /** The input from which the backup was recovered, if it can hold later revisions. */
   original?: OpenedInput | undefined;
   oldDataDirs?: readonly string[] | undefined;
@@ -49,14 +54,17 @@ interface BumpInputs {
 /** Computes the bump. Throws if an old directory is missing, is not etcd's, or is in use. */
 export async function planBump(
   bump: number | 'auto',
-  { revision, original, oldDataDirs = [] }: BumpInputs,
+  { revision, isDerived = false, original, oldDataDirs = [] }: BumpInputs,
   context: Context,
 ): Promise<Bump | undefined> {
   if (bump === 0) return undefined;
   const old: OldRevision[] = [];
   if (bump === 'auto') {
     if (original) old.push(await readOldRevision(original));
-    for (const path of oldDataDirs) old.push(await readOldDirectory(path, context));
+    const given: OldRevision[] = [];
+    for (const path of oldDataDirs) given.push(await readOldDirectory(path, context));
+    const isReached = isDerived || [...old, ...given].some((one) => one.revision >= revision);
+    old.push(...given.map((one) => markOutdated(one, isReached)));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
@@ -65,8 +73,17 @@ export async function planBump(
 }
 
 /**
- * Damage can hide any number of earlier bumps, and only the clock is then known to have advanced. A revision that came
- * from the clock keeps following it, or a later restore from the clock would fall below it.
+ * Marks an input that does not show how far the cluster got. etcd recreates a lost directory with the same ids, so only
+ * a revision that reaches the backup is evidence. One lagging member among several inputs is normal.
+ */
+function markOutdated(old: OldRevision, isBackupReached: boolean): OldRevision {
+  const isEvidence = isBackupReached && old.revision > EMPTY_STORE_REVISION;
+  return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
+}
+
+/**
+ * A lower bound can hide any number of earlier bumps, and only the clock is then known to have advanced. A revision
+ * that came from the clock keeps following it, or a later restore from the clock would fall below it.
  */
 function revisionAbove(revision: number, old: readonly OldRevision[]): number {
   const highest = Math.max(revision, ...old.map((one) => one.revision));
@@ -100,17 +117,18 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   return { path, revision: plan?.revision ?? 1, isLowerBound: !isCertain };
 }
 
-/** Returns the revision of the database, plus one for each later entry. Returns undefined for a file, or for damage. */
+/** Returns the revision of the database, plus one for each later write. Returns undefined for a file, or for damage. */
 async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
   const pacer = new Pacer({ signal: input.context.signal });
   input.assertSound();
   if (input.files.walDir === undefined) return undefined;
   using base = await openBase(input.files, { pacer });
   const { kind, loss, database, schema, wal } = base;
-  if (kind !== 'database' || loss !== undefined) return undefined;
+  const isCurrent = kind === 'database' || kind === 'received database';
+  if (!isCurrent || loss !== undefined) return undefined;
   const revision = Math.max(1, newestRevision(new BoltFile(database.source)));
-  const unapplied = Math.max(0, wal.lastIndex - (schema.consistentIndex ?? 0));
-  return revision + unapplied;
+  const unapplied = wal.entries({ after: schema.consistentIndex ?? 0, upTo: wal.lastIndex });
+  return revision + countPossibleRevisions(unapplied);
 }
 
 /** Starts of the keys of an API server with the default `--etcd-prefix`, and of its values under any prefix. */

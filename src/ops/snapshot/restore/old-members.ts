@@ -8,7 +8,7 @@ import type { V2Store } from '../../../format/snap/v2store.ts';
 import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
-import { readFinalCluster } from '../../../member/reader.ts';
+import { readFinalCluster, readWal } from '../../../member/reader.ts';
 import { readDatabaseSchema } from '../../../member/schema-reader.ts';
 import { isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
@@ -16,7 +16,10 @@ import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 export interface OldMembers {
   path: string;
   members: Member[];
+  /** Removed members, including those that only the rows of the database still list. */
   removedMembers: bigint[];
+  /** Index of the last WAL entry. */
+  lastIndex: number;
 }
 
 /** Returns the members that each data directory lists. Skips files, and directories whose members are unreadable. */
@@ -25,7 +28,12 @@ export async function readOldMembers(paths: readonly string[], context: Context)
   for (const path of paths) {
     using input = await openDamagedInput(path, {}, context);
     const cluster = await readDirectoryCluster(input);
-    if (cluster) found.push({ path, ...cluster });
+    if (!cluster) continue;
+    const { members } = cluster;
+    const rowIds = schemaOrEmpty(input.files.database).members.map(({ id }) => id);
+    const staleIds = rowIds.filter((id) => members.every((member) => member.id !== id));
+    const { lastIndex } = await readWal(input.files.walDir!, new Pacer({ signal: context.signal }));
+    found.push({ path, members, removedMembers: [...cluster.removedMembers, ...staleIds], lastIndex });
   }
   return found;
 }
@@ -51,7 +59,11 @@ function schemaOrEmpty(database: string): SchemaState {
 }
 
 /** Returns whether the directory has missed changes of membership that the backup has, and has no others. */
-export function isBehind(old: OldMembers, backup: Pick<SchemaState, 'members' | 'removedMembers'>): boolean {
+export function isBehind(
+  old: OldMembers,
+  backup: Pick<SchemaState, 'members' | 'removedMembers' | 'consistentIndex'>,
+): boolean {
+  if (old.lastIndex >= (backup.consistentIndex ?? 0)) return false;
   const isKnown = ({ id, peerUrls }: Member): boolean =>
     backup.removedMembers.includes(id) ||
     backup.members.some((one) => one.id === id && one.peerUrls.join() === peerUrls.join());

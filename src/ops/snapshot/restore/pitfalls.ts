@@ -20,6 +20,8 @@ export interface Choices {
   isDirectoryPerHost: boolean;
   /** Whether the amount of the bump was given as a number. */
   isBumpFixed: boolean;
+  /** Whether the bump was computed from the inputs. */
+  isBumpComputed: boolean;
   /** Whether the input was restored to an earlier point, and no bump was chosen. */
   isRewound: boolean;
   /** Whether several members were taken from rows that no raft configuration confirms. */
@@ -28,7 +30,7 @@ export interface Choices {
 
 /** Returns notes on the token and the revision that the restore chose. */
 export function choiceNotes(
-  { isTokenRandom, isKubernetes, isBumpFixed }: Choices,
+  { isTokenRandom, isKubernetes, isBumpFixed, isBumpComputed }: Choices,
   { bump, isDryRun }: { bump: Bump | undefined; isDryRun: boolean },
 ): string[] {
   const notes = (bump?.old ?? []).map(
@@ -36,9 +38,9 @@ export function choiceNotes(
       `${path} reached revision ${revision}${isLowerBound ? ' at least' : ''}`,
   );
   if (isKubernetes) notes.push('the revision is raised for Kubernetes; --bump-revision 0 turns this off');
-  if (bump && isKubernetes && bump.old.length === 0)
-    notes.push('if this backup was restored before, pass that cluster as --old-data-dir DIR');
-  if (isBumpFixed) notes.push('if this backup was restored before, the bump must exceed that cluster too');
+  const condition = 'if the cluster was restored or bumped after this backup';
+  if (isBumpFixed) notes.push(`${condition}, the bump must exceed that too`);
+  else if (isBumpComputed && bump?.old.length === 0) notes.push(`${condition}, pass --old-data-dir DIR`);
   if (isTokenRandom && isDryRun) notes.push('the token is random, so a real run has other ids');
   return notes;
 }
@@ -64,7 +66,10 @@ export function leftMemberWarnings(
 export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
   const warnings = (bump?.old ?? [])
     .filter(({ isLowerBound }) => isLowerBound)
-    .map(({ path }) => `${path} is damaged and can hide earlier bumps, so the revision comes from the clock`);
+    .map(({ path, isOutdated }) => {
+      const reason = isOutdated ? 'may have been recreated' : 'is damaged';
+      return `${path} ${reason} and can hide earlier bumps, so the revision comes from the clock`;
+    });
   if (choices.lacksToken)
     warnings.push(
       'with the default token, a member of an earlier restore can join and split the cluster',
@@ -78,7 +83,7 @@ export function choiceWarnings(choices: Choices, bump: Bump | undefined): string
   if (choices.isRewound)
     warnings.push('clients will see the revision decrease; --bump-revision auto prevents that');
   if (choices.hasUnconfirmedMembers)
-    warnings.push('check the members: etcd 3.4 also lists those from before an earlier restore');
+    warnings.push('check the members: data from etcd 3.4 also lists those from before an earlier restore');
   if (choices.isDirectoryPerHost)
     warnings.push('restore every member from this same directory: those of other members hold other data');
   return warnings;

@@ -11,6 +11,7 @@ import { readDatabaseRows } from '../../../support/database-rows.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture, readFixture, unpacked } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';
+import { SimulatedMember } from '../../../support/simulated-member.ts';
 
 /** Returns a data directory whose database is about 15 revisions behind its WAL, which reaches revision 25. */
 function oldDataDir(): string {
@@ -59,7 +60,8 @@ describe('a bump from an old data directory', () => {
   });
 
   test('is at least the margin', async () => {
-    const bump = (await auto(5000))!;
+    const inputs = { revision: 5000, isDerived: true, oldDataDirs: [oldDataDir()] };
+    const bump = (await planBump('auto', inputs, plainContext()))!;
     assert.equal(bump.amount, BUMP_MARGIN);
     assert.equal(bump.newRevision, 5000 + BUMP_MARGIN);
   });
@@ -112,6 +114,34 @@ describe('a bump from an old data directory', () => {
       assert.equal((await auto(19, dir))!.newRevision, newRevision + 1e6);
       assert.equal((await auto(newRevision + 5))!.newRevision, newRevision + 1e6);
     }
+  });
+
+  const write = { put: { key: Buffer.from('order'), value: Buffer.from('paid') } };
+
+  test('follows the clock if the directory is fresh, or none reaches the backup', async (t) => {
+    const member = await SimulatedMember.start(t);
+    const fresh = await member.directory();
+    member.apply(write);
+    const behind = await member.directory();
+    const followsClock = async (...oldDataDirs: string[]): Promise<boolean> =>
+      (await restore(t, { oldDataDirs }))[1] > 1e15;
+    assert.equal(await followsClock(behind), true);
+    assert.equal(await followsClock(fresh, oldDataDir()), true);
+    assert.equal(await followsClock(behind, oldDataDir()), false);
+  });
+
+  test('trusts a directory with a pending database from the leader', async (t) => {
+    const member = await SimulatedMember.start(t);
+    const dir = await member.directory();
+    member.apply(write, write, write);
+    await member.sendSnapshot(dir, { isPending: true });
+    assert.deepEqual((await auto(3, dir))!.old, [{ path: dir, revision: 4, isLowerBound: false }]);
+  });
+
+  test('is suggested for an explicit `auto` without a directory', async (t) => {
+    const options = { target: { dataDir: join(scratch(t), 'data') }, bump: 'auto', isDryRun: true } as const;
+    const { notes } = await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext());
+    assert.match(notes.join('\n'), /restored or bumped after this backup, pass --old-data-dir/);
   });
 
   test('fails if the directory is missing, empty or in use', async (t) => {

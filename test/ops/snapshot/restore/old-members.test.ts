@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Member } from '../../../../src/format/proto/member-json.ts';
+import { encodeMember, type Member } from '../../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import {
   type RestoreOptions,
@@ -14,7 +14,7 @@ import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture } from '../../../support/fixtures.ts';
 import { copyFixture, editRows } from '../../../support/member-copy.ts';
 import { scratch } from '../../../support/scratch.ts';
-import { databasePath } from '../../../support/simulated-member.ts';
+import { databasePath, SimulatedMember } from '../../../support/simulated-member.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const GROWN = 'b=http://h2:2380,m3.6=http://h1:2380';
@@ -54,6 +54,25 @@ test('takes the members of a directory from raft, not from its rows', async (t) 
   );
 });
 
+test('refuses rows that an earlier restore left in the backup, if the old directory lacks those members', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const phantom = { id: 77n, name: 'old', peerUrls: ['http://h9:2380'], clientUrls: [], isLearner: false };
+  member.backend.put('members', Buffer.from('4d'), encodeMember(phantom));
+  member.backend.delete('meta', Buffer.from('confState'));
+  const lagging = await member.directory();
+  member.apply({ put: { key: Buffer.from('order'), value: Buffer.from('paid') } });
+  const withoutDatabase = await member.directory();
+  rmSync(databasePath(withoutDatabase));
+  const backup = join(scratch(t), 'backup.db');
+  writeFileSync(backup, await member.commit());
+  const options = { isHashCheckSkipped: true };
+  for (const old of [lagging, withoutDatabase])
+    await assert.rejects(rehearse(t, backup, { ...options, oldDataDirs: [old] }), {
+      message: /has other members/,
+    });
+  assert.match((await rehearse(t, backup, options)).warnings.join(), /check the members/);
+});
+
 test('ignores a directory that has only missed later changes of membership', () => {
   const member = (id: number): Member => ({
     id: BigInt(id),
@@ -62,7 +81,13 @@ test('ignores a directory that has only missed later changes of membership', () 
     isLearner: false,
     clientUrls: [],
   });
-  const before = { path: 'old', members: [1, 2].map(member), removedMembers: [] };
+  const before = {
+    path: 'old',
+    members: [1, 2].map(member),
+    removedMembers: [],
+    lastIndex: 5,
+    consistentIndex: 9,
+  };
   const grown = { ...before, members: [1, 2, 3].map(member) };
   const shrunk = { ...before, members: [member(1)], removedMembers: [2n] };
   for (const later of [grown, shrunk])
