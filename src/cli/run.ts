@@ -84,6 +84,7 @@ async function runCommand(
   const flags: CommandCall['flags'] = flagValues({ ...GLOBAL_FLAGS, ...command.flags }, line.flags);
   checkOperands(command, line.operands, style);
   checkStreams(command, line.operands);
+  if (command.operands.areKeys) checkKeys(line.operands.slice(1));
   checkRequired(command, line);
   const call: CommandCall = {
     operands: line.operands,
@@ -153,6 +154,14 @@ function checkStreams(command: Command, operands: readonly string[]): void {
         `${operand} is given twice, but ${stream.label} can be read only once`,
       );
   }
+}
+
+/** Node replaces bytes that are not UTF-8 with U+FFFD, so an argument with that character may name another key. */
+function checkKeys(keys: readonly string[]): void {
+  if (!keys.some((key) => key.includes('\ufffd'))) return;
+  throw new UsageError('usage', 'a key in an argument must be UTF-8, without U+FFFD', {
+    hint: 'select the key by a prefix that ends before that character',
+  });
 }
 
 function countText(min: number, max: number): string {

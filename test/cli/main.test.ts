@@ -37,3 +37,9 @@ test('version follows ETCDKIT_COMPAT', () => {
     exitCode: 0,
   });
 });
+
+test('refuses a key argument that may not have been UTF-8', () => {
+  const { exitCode, stderr } = runProgram(['kv', 'restore', 'backup.db', 'bad\ufffd', '--endpoints', 'h:1']);
+  assert.equal(exitCode, 2);
+  assert.match(stderr, /must be UTF-8/);
+});
