@@ -412,3 +412,9 @@ export function describeWhere(where: Where): string {
   const parts = [file, unit, field, offset === undefined ? undefined : `offset ${offset}`];
   return parts.filter((part) => part !== undefined).join(', ');
 }
+
+/** Returns undefined for a `CorruptError`, and rethrows other errors. */
+export function ignoreDamage(error: unknown): undefined {
+  if (error instanceof CorruptError) return undefined;
+  throw error;
+}

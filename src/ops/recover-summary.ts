@@ -1,7 +1,7 @@
 /** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
 import { plural } from '../bytes/text/humanize.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
-import { UNCERTAINTIES } from '../recovery/losses.ts';
+import { UNCERTAINTIES } from '../state/losses.ts';
 import type { RecoverReport } from './recover.ts';
 
 const BASES: Record<RecoveryBaseKind, (path: string) => string> = {

@@ -10,7 +10,7 @@ import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
-import type { AffectedKey, Uncertainty, Loss } from '../recovery/losses.ts';
+import type { AffectedKey, Uncertainty, Loss } from '../state/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';

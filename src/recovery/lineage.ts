@@ -21,8 +21,8 @@ import {
   leadsTo,
   rowsAt,
   writeIn,
-} from './inputs/shared-history.ts';
-import type { Loss } from './losses.ts';
+} from '../state/shared-history.ts';
+import type { Loss } from '../state/losses.ts';
 import { comparePositions, type FoundRecord, readRecord } from './pages/found-record.ts';
 import { scanRecords } from './pages/page-scan.ts';
 import type { Replayed } from './replay-to.ts';

@@ -23,7 +23,7 @@ import type { InputDatabase } from './inputs/database.ts';
 import type { RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
 import { type LossReport, reportLosses, mayBeNewer } from './loss-report.ts';
-import type { Loss } from './losses.ts';
+import type { Loss } from '../state/losses.ts';
 import { byRecency } from './pages/tree.ts';
 import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
 import { salvage, type Salvaged } from './salvage/salvage.ts';

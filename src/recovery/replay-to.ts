@@ -14,7 +14,7 @@ import { encodeRevision } from '../store/mvcc/record.ts';
 import { TRAITS, type Version } from '../store/versions.ts';
 import type { RecoveryBase } from './bases.ts';
 import type { AppliedPoint, MergedWal } from './inputs/merged-wal.ts';
-import type { Loss } from './losses.ts';
+import type { Loss } from '../state/losses.ts';
 import { replaceLostLeases } from './salvage/small-buckets.ts';
 
 /** The last revision and the last entry to include. `Infinity` means no limit. */

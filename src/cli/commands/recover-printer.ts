@@ -4,7 +4,7 @@ import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts'
 import { restoreCommand } from '../../check/advice.ts';
 import { describeBase } from '../../ops/recover-summary.ts';
 import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
-import { UNCERTAINTIES } from '../../recovery/losses.ts';
+import { UNCERTAINTIES } from '../../state/losses.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from '../print/maintenance.ts';
 import type { ReportEntry } from '../print/report.ts';

@@ -22,11 +22,11 @@ import { describeV2Keys } from '../../member/v2-data.ts';
 import { scanWal } from '../../member/wal-reading.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import type { Origin } from '../../store/schema/origin.ts';
-import type { Loss } from '../losses.ts';
+import type { Loss } from '../../state/losses.ts';
 import { differentHistories } from '../pages/record-set.ts';
 import { InputDatabase } from './database.ts';
 import type { InputWal } from './merged-wal.ts';
-import { compareWals } from './shared-history.ts';
+import { compareWals } from '../../state/shared-history.ts';
 
 /** Bytes after the last record that must be readable to show that no record follows. */
 const END_PROBE_BYTES = 8192;

@@ -6,7 +6,7 @@ import { compareBytes } from '../../bytes/memory/order.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import type { Uncertainty, SourceCount } from '../losses.ts';
+import type { Uncertainty, SourceCount } from '../../state/losses.ts';
 
 /** A file or a WAL, and the way in which its records were found. */
 export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {

@@ -5,7 +5,7 @@
 import type { Source } from '../../bytes/disk/source.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { RefusedError } from '../../errors.ts';
-import { includesRevision, type RevisionRange, subtractRanges } from '../ranges.ts';
+import { includesRevision, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
 import { comparePositions, type FoundRecord, partitionPoint, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
 import type { TreeLeaves } from './tree-leaves.ts';

@@ -4,7 +4,7 @@ import type { Finding } from '../../errors.ts';
 import { PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
-import { appendRange, type RevisionRange } from '../ranges.ts';
+import { appendRange, type RevisionRange } from '../../state/ranges.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
 import type { StateTree } from './tree.ts';

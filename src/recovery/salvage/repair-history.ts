@@ -8,7 +8,7 @@ import { RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
 import { type FoundRecord, readHead, partitionPoint } from '../pages/found-record.ts';
 import type { RecordSet } from '../pages/record-set.ts';
-import { appendRange, type RevisionRange, subtractRanges } from '../ranges.ts';
+import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
 

@@ -18,13 +18,13 @@ import { encodeIndex } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { InputDatabase } from '../inputs/database.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
-import type { Loss } from '../losses.ts';
+import type { Loss } from '../../state/losses.ts';
 import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from '../pages/found-record.ts';
 import { scanRecords, scanRoots } from '../pages/page-scan.ts';
 import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
-import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../ranges.ts';
+import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
 import { lostRevisions, repairHistory, type Repaired, unknownRevisions } from './repair-history.ts';
 import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
 

@@ -10,7 +10,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { encodeIndex, type Row } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
-import type { Loss } from '../losses.ts';
+import type { Loss } from '../../state/losses.ts';
 import type { StateTree } from '../pages/tree.ts';
 
 /** Buckets that must come from one tree, with the name of their content if losing it matters after a restore. */

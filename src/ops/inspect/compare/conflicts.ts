@@ -5,7 +5,7 @@ import type { OpenedInput } from '../../../input/input.ts';
 import type { EffectiveWal, EntryRange } from '../../../member/effective-wal.ts';
 import { committedRecords } from '../../../member/start.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
-import { compareWals } from '../../../recovery/inputs/shared-history.ts';
+import { compareWals } from '../../../state/shared-history.ts';
 import type { ComparedMember, WalPosition } from './member.ts';
 
 export interface Conflict {

@@ -2,16 +2,16 @@
  * Tests for whether two inputs share their history. A restore can keep the ids of the cluster and its members, and it
  * uses indexes, terms and revisions again, so only the content of records and entries is evidence.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
-import type { StoredChange } from '../../check/agreement/revisions.ts';
-import { canProduce, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
-import { keyValue } from '../../format/proto/mvccpb.ts';
-import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
-import type { RequestOp } from '../../format/proto/rpcpb.ts';
-import type { EffectiveWal, EntrySpan, WalEntry } from '../../member/effective-wal.ts';
-import type { BackendView, Pair } from '../../store/backend/backend.ts';
-import { encodeRevision, REVISION_SIZE } from '../../store/mvcc/record.ts';
-import { ignoreDamage } from '../pages/page-scan.ts';
+import { compareBytes } from '../bytes/memory/order.ts';
+import type { StoredChange } from '../check/agreement/revisions.ts';
+import { canProduce, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
+import { ignoreDamage } from '../errors.ts';
+import { keyValue } from '../format/proto/mvccpb.ts';
+import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
+import type { RequestOp } from '../format/proto/rpcpb.ts';
+import type { EffectiveWal, EntrySpan, WalEntry } from '../member/effective-wal.ts';
+import type { BackendView, Pair } from '../store/backend/backend.ts';
+import { encodeRevision, REVISION_SIZE } from '../store/mvcc/record.ts';
 
 export type Relation = 'same' | 'different' | 'unknown';
 
