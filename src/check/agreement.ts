@@ -14,7 +14,7 @@ import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { findNewestRevision } from '../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
-import { originOf } from '../store/schema/origin.ts';
+import { originOf, startsHistory } from '../store/schema/origin.ts';
 import { compareContent, type Coverage } from './agreement/content.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { compareRebuilt } from './agreement/rebuilt.ts';
@@ -56,7 +56,7 @@ function isDerivedBackup({ schema, rows, wal }: Subject): boolean {
   // A member that etcdutl restored from the backup keeps the record, and may pass through the state that it names.
   if (!schema.storedOrigin || wal.isRestored) return false;
   const revision = findNewestRevision(rows, Math.max(1, new MvccStore(new Overlay(rows)).compactRevision));
-  return originOf(schema, revision) !== undefined;
+  return startsHistory(originOf(schema, revision));
 }
 
 /**

@@ -12,7 +12,13 @@ import { entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/pro
 import type { WalSnapshot } from '../format/proto/walpb.ts';
 import { quickEntry } from '../format/wal/entry.ts';
 import { RECORD_TYPE } from '../format/wal/layout.ts';
-import { type WalEvent, WalReader, type Position, type Segment } from '../format/wal/reader.ts';
+import {
+  type FoundFrame,
+  type Position,
+  type Segment,
+  type WalEvent,
+  WalReader,
+} from '../format/wal/reader.ts';
 import { SegmentReader } from '../format/wal/segment.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
 import { changedWhileRead } from '../store/database.ts';
@@ -44,6 +50,8 @@ export interface EntrySpan {
   lastIndex: number;
   /** Index up to which the WAL shows that these entries are committed. */
   commit: number;
+  /** The search that has led to the entries. Unless it is tied, they may be bytes of a value. */
+  found: FoundFrame | undefined;
   termAt(index: number): number | undefined;
   entries(range: EntryRange): Generator<WalEntry>;
 }
@@ -84,6 +92,10 @@ export class EffectiveWal {
   #runs: Run[] = [];
   /** The spans before the last gap. */
   readonly #earlier: EntrySpan[] = [];
+  /** The search that has led to `#runs`. */
+  #found: FoundFrame | undefined;
+  #searchCount = 0;
+  readonly #isSalvage: boolean;
   /** Last commit index that is known to refer to the entries in `#runs`. */
   #runsCommit = 0;
   /** Index of the last raft snapshot that was received from a leader. */
@@ -97,6 +109,7 @@ export class EffectiveWal {
 
   private constructor(segments: readonly Segment[], { findings, readsPastTear = false }: ScanOptions) {
     this.segments = segments;
+    this.#isSalvage = readsPastTear;
     const report: FindingSink = (finding) => {
       if (finding.severity !== 'note') {
         this.isEndDamaged = true;
@@ -131,7 +144,8 @@ export class EffectiveWal {
 
   /** Index of the last entry. If there are no entries, this is the index just before the next entry to be written. */
   get lastIndex(): number {
-    return this.#runs.at(-1)?.lastIndex ?? Math.max(this.#receivedIndex, (this.segments[0]?.index ?? 0) - 1);
+    const before = Math.max(this.#receivedIndex, (this.segments[0]?.index ?? 0) - 1);
+    return this.#runs.at(-1)?.lastIndex ?? before;
   }
 
   /** Commit index of the last HardState. It can be lower than the consistent index of the database. */
@@ -175,6 +189,7 @@ export class EffectiveWal {
         firstIndex,
         lastIndex,
         commit: Math.min(this.#runsCommit, lastIndex),
+        found: this.#found,
         termAt: (index) => termIn(runs, index),
         entries: (range) => this.#read(runs, range, 'forward'),
       },
@@ -198,7 +213,17 @@ export class EffectiveWal {
     }
   }
 
+  /** Keeps what a search has found in a span of its own, so that it cannot overwrite or commit other entries. */
+  #noteSearch({ file }: Position): void {
+    const { searches } = this.reader;
+    const found = searches.length > this.#searchCount ? searches.at(-1) : undefined;
+    if (!found && (this.#found?.file ?? file) === file) return;
+    if (found || !this.#found!.isTied) this.#endSpan();
+    [this.#found, this.#searchCount] = [found?.file === file ? found : undefined, searches.length];
+  }
+
   #add(event: WalEvent): void {
+    if (this.#isSalvage) this.#noteSearch(event.at);
     // Terms and indexes start at 1. A zero comes from a record whose type is damaged.
     if (event.kind === 'entry' && event.term > 0 && event.index > 0) this.#addEntry(event);
     else if (event.kind === 'state' && event.state.term > 0) this.#addState(event.state);
@@ -231,7 +256,7 @@ export class EffectiveWal {
     if (type === ENTRY_TYPE.normal) this.hasNormalEntry = true;
 
     const { lastIndex } = this;
-    if (index <= lastIndex) {
+    if (index <= lastIndex && this.#runs.length > 0) {
       // This entry overwrites older ones. A new leader would start with an empty entry, so a membership change here
       // comes from `--force-new-cluster`, which starts by removing the other members.
       if (type === ENTRY_TYPE.confChange) this.lastForcedIndex = lastIndex;
@@ -274,6 +299,11 @@ export class EffectiveWal {
     this.#pendingSnapshot = undefined;
     this.#endSpan();
   }
+}
+
+/** Returns whether the entries are certainly records of the WAL. */
+export function isCertainSpan({ found }: EntrySpan): boolean {
+  return found?.isTied ?? true;
 }
 
 function termIn(runs: readonly Run[], index: number): number | undefined {

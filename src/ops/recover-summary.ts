@@ -1,7 +1,8 @@
 /** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
 import { plural } from '../bytes/text/humanize.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
-import { UNCERTAINTIES } from '../state/losses.ts';
+import { LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
+import { countRevisions } from '../state/ranges.ts';
 import type { RecoverReport } from './recover.ts';
 
 const BASES: Record<RecoveryBaseKind, (path: string) => string> = {
@@ -19,7 +20,7 @@ export function describeBase({ base: { kind, path, index, revision } }: RecoverR
 }
 
 /** Returns one sentence for each loss and for each group of affected keys. */
-export function describeLosses({ losses, affected }: RecoverReport): string[] {
+export function describeLosses({ losses, affected }: Pick<RecoverReport, 'losses' | 'affected'>): string[] {
   return [
     ...losses.map(({ message }) => message),
     ...affected.map(({ count, doubt }) => `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`),
@@ -27,7 +28,8 @@ export function describeLosses({ losses, affected }: RecoverReport): string[] {
 }
 
 /** Returns sentences on the point at which the recovery stopped, and on the entries that it applied. */
-export function describeRecovery({ until, replay, base, revision }: RecoverReport): string[] {
+export function describeRecovery(report: RecoverReport): string[] {
+  const { until, replay, base, revision } = report;
   const { from = 0, to = 0 } = replay ?? {};
   const entries =
     to === from + 1 ? `entry ${to} of the WAL was` : `entries ${from + 1} to ${to} of the WAL were`;
@@ -36,5 +38,35 @@ export function describeRecovery({ until, replay, base, revision }: RecoverRepor
   return [
     ...(until === undefined ? [] : [`stopped at ${until}`]),
     to > from ? `${entries} applied to ${name}` : `the result is built from ${name}${dropped}`,
+    describeVerdict(report),
   ];
+}
+
+/** Returns the verdict with its reason, or with the amount of the loss. */
+export function describeVerdict({
+  verdict,
+  revision,
+  limits,
+  losses,
+  affected,
+}: Pick<RecoverReport, 'verdict' | 'revision' | 'limits' | 'losses' | 'affected'>): string {
+  const head = `${verdict} up to revision ${revision}`;
+  if (verdict === 'COMPLETE') return head;
+  if (verdict === 'CONSISTENT') return `${head} (later writes may have existed: ${limits.join('; ')})`;
+  const revisionCount = countRevisions(
+    losses.flatMap((loss) => (loss.kind === 'revisions' ? loss.revisions! : [])),
+  );
+  const entryCount = countRevisions(losses.flatMap(({ entries = [] }) => entries));
+  const keyCount = affected.reduce((sum, { count }) => sum + count, 0);
+  const amounts = [
+    ...(revisionCount > 0 ? [`${plural(revisionCount, 'revision')} lost`] : []),
+    ...(entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : []),
+    ...(keyCount > 0 ? [`${plural(keyCount, 'key')} uncertain`] : []),
+  ];
+  return `${head} (${amounts.join(', ') || LOSS_KINDS[losses[0]!.kind]})`;
+}
+
+/** Returns whether `--keep-tail` would avoid every loss. */
+export function lacksOnlyTail({ losses }: Pick<RecoverReport, 'losses'>): boolean {
+  return losses.length > 0 && losses.every(({ kind }) => kind === 'uncommitted');
 }

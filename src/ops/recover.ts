@@ -5,14 +5,27 @@ import { basename, dirname, resolve } from 'node:path';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, discard, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { UsageError } from '../errors.ts';
+import { affectedBy, ToolError, UsageError } from '../errors.ts';
+import { listBackups } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
+import { schemaOfView } from '../member/schema-reader.ts';
+import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
-import type { AffectedKey, Uncertainty, Loss } from '../state/losses.ts';
+import {
+  type AffectedGroup,
+  type AffectedKey,
+  groupByUncertainty,
+  type Loss,
+  LOSS_KINDS,
+} from '../state/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
+import { isDataError } from '../state/base.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { writeBackup } from './write-backup.ts';
 
@@ -25,27 +38,22 @@ export interface RecoverOptions extends RecoveryOptions {
   walDir?: string | undefined;
 }
 
-/** The keys that are affected for one reason. */
-export interface AffectedGroup {
-  doubt: Uncertainty;
-  count: number;
-  /** The first few keys. */
-  examples: AffectedKey[];
-}
-
-export interface RecoverReport extends Omit<RecoveryPlan, 'rows' | 'affectedKeys'> {
+export interface RecoverReport
+  extends
+    Pick<
+      RecoveryPlan,
+      'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
+    >,
+    Pick<Audit, 'verdict' | 'limits' | 'uncoveredCount'> {
   paths: string[];
   /** The inputs that can know a higher revision than the result, which a restore must exceed. */
   laterPaths: string[];
   affected: AffectedGroup[];
-  /** Whether the result certainly holds everything that the inputs describe. */
-  isComplete: boolean;
   /** Undefined if only the plan was made. */
   backup: { path: string; sizeBytes: number; sha256: Uint8Array } | undefined;
   tookMs: number;
 }
 
-const EXAMPLES_MAX = 10;
 const FILE_MODE = 0o600;
 const LOST_CHUNK_SIZE = 1 << 16;
 
@@ -68,48 +76,81 @@ export async function recover(
       `the backup and the list of losses cannot both be written to ${options.lost}`,
     );
   const inputs: OpenedInput[] = [];
+  const unreadable = new Map<string, ToolError>();
   try {
-    for (const path of new Set(paths))
-      inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
+    for (const path of new Set(paths.flatMap(withBackupsOf))) {
+      try {
+        inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
+      } catch (error) {
+        if (!isDataError(error) || affectedBy(error) === 'path' || error.code === 'io.not-found') throw error;
+        unreadable.set(path, error);
+      }
+    }
+    if (inputs.length === 0) throw [...unreadable.values()][0]!;
+    const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
     if (options.walDir !== undefined && inputs.every((input) => input.isFile))
       inputs.push(await openDamagedInput(options.walDir, {}, context));
     return await inputs.reduce(
       (work, input) => input.withDisplayPaths(work),
-      recoverOpened(inputs, options, context),
+      recoverOpened(inputs, { ...options, unreadable: reasons }, context),
     );
   } finally {
     for (const input of inputs) input[Symbol.dispose]();
   }
 }
 
-/** Like `recover`, for inputs that are already open. `accept` can throw to prevent the writing. */
+/** Returns the files in a folder of backups, and any other path as it is. */
+function withBackupsOf(path: string): string[] {
+  const backups = listBackups(path)?.paths ?? [];
+  return backups.length > 0 ? backups : [path];
+}
+
+/**
+ * Like `recover`, for inputs that are already open. `unreadable` has a sentence for each input that could not be opened.
+ * `accept` can throw to prevent the writing.
+ */
 export async function recoverOpened(
   inputs: readonly OpenedInput[],
-  options: RecoverOptions,
+  options: RecoverOptions & { unreadable?: readonly string[] },
   context: Context,
   accept: (plan: RecoverReport) => void = () => {},
 ): Promise<RecoverReport> {
   const began = performance.now();
   const { signal, progress, disk } = context;
+  const { unreadable = [] } = options;
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
   using recoveryInputs = await RecoveryInputs.read(inputs, pacer);
-  const { rows, affectedKeys, ...plan } = await planRecovery(recoveryInputs, options, pacer).catch(
-    (error: unknown) => {
-      // A concurrent writer explains any other error.
-      recoveryInputs.assertUnchanged();
-      throw error;
-    },
-  );
-  const affected = groupByUncertainty(affectedKeys());
-  const isComplete = plan.losses.length === 0 && affected.length === 0;
-  const paths = inputs.map(({ name }) => name);
-  const laterPaths = recoveryInputs.namesBeyond(plan.revision);
+  const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, {
+    unreadable,
+    pacer,
+    disk,
+  }).catch((error: unknown) => {
+    // A concurrent writer explains any other error.
+    recoveryInputs.assertUnchanged();
+    throw error;
+  });
+  const { base, replay, revision, until, sources } = plan;
+  const losses = [...plan.losses, ...audit.losses].sort(byLossKind);
+  const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
+  function* affectedKeys(): Generator<AffectedKey> {
+    if (verdict === 'PARTIAL') yield* plan.affectedKeys();
+    yield* audit.keys;
+  }
   const report: RecoverReport = {
-    ...plan,
-    paths,
-    laterPaths,
-    affected,
-    isComplete,
+    paths: inputs.map(({ name }) => name),
+    laterPaths: recoveryInputs.namesBeyond(revision),
+    verdict,
+    limits: audit.limits,
+    uncoveredCount: audit.uncoveredCount,
+    base,
+    replay,
+    revision,
+    until,
+    sources,
+    origin: plan.origin,
+    losses,
+    affected: groupByUncertainty(affectedKeys()),
+    warnings: [...unreadable, ...plan.warnings],
     backup: undefined,
     tookMs: 0,
   };
@@ -121,12 +162,13 @@ export async function recoverOpened(
   try {
     if (options.output !== undefined) {
       const inputBytes = recoveryInputs.sizeBytes;
+      const rows = withOrigin(plan, report, audit);
       const content = { open: () => viewSource(rows, inputBytes), inputBytes };
       const { sizeBytes, sha256 } = await writeBackup(content, stage(options.output), context);
       report.backup = { path: options.output, sizeBytes, sha256 };
     }
-    const losses = inputs.reduce((shown, input) => input.withDisplayPaths(shown), plan.losses);
-    if (options.lost !== undefined) writeLost(losses, affectedKeys(), stage(options.lost));
+    const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), losses);
+    if (options.lost !== undefined) writeLost(shown, affectedKeys(), stage(options.lost));
     recoveryInputs.assertUnchanged();
     // The backup is committed last, so it never exists without its list of losses.
     commitAllNew(staged.toReversed());
@@ -136,19 +178,54 @@ export async function recoverOpened(
   return { ...report, tookMs: performance.now() - began };
 }
 
+/** Throws `mvcc.future` if the inputs are whole, and end before the point that `until` names. */
+async function planAndAudit(
+  recoveryInputs: RecoveryInputs,
+  inputs: readonly OpenedInput[],
+  options: RecoveryOptions,
+  context: Parameters<typeof auditResult>[2],
+): Promise<{ plan: RecoveryPlan; audit: Audit }> {
+  const plan = await planRecovery(recoveryInputs, options, context.pacer);
+  const { claim, end, until } = plan;
+  const audit = await auditResult(
+    end === undefined ? claim : { ...claim, until: undefined },
+    inputs,
+    context,
+  );
+  if (end !== undefined && audit.verdict !== 'PARTIAL')
+    throw new ToolError('mvcc.future', `${until} is in the future: the inputs end at ${end}`);
+  return { plan, audit };
+}
+
+/** Returns the rows with their origin record. It names no path, so the same inputs give the same bytes anywhere. */
+function withOrigin(
+  plan: RecoveryPlan,
+  { losses, affected, verdict }: RecoverReport,
+  { isExact }: Audit,
+): BackendView {
+  const { origin: earlier, revision, until } = plan;
+  const isLossy = verdict === 'PARTIAL';
+  const kinds = [...losses.map(({ kind }) => kind), ...(affected.length > 0 ? (['values'] as const) : [])];
+  const inexact =
+    until === undefined ? 'applied entries that are not known to be committed' : `stopped at ${until}`;
+  const changes = new Set([
+    ...(earlier?.changes ?? []),
+    ...(isExact || (isLossy && until === undefined) ? [] : [inexact]),
+    ...kinds.map((kind) => LOSS_KINDS[kind]),
+  ]);
+  const rows = new Overlay(plan.rows);
+  const state = { ...schemaOfView(rows, plan.base.path, () => {}), revision };
+  const origin = { command: earlier?.command ?? 'recover', changes: [...changes], isLossy };
+  rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
+  return rows;
+}
+
+const KIND_ORDER = Object.keys(LOSS_KINDS);
+const byLossKind = (a: Loss, b: Loss): number => KIND_ORDER.indexOf(a.kind) - KIND_ORDER.indexOf(b.kind);
+
 function isSamePath(a: string, b: string): boolean {
   const folderOf = (path: string): string => realpathSync(nearestExisting(dirname(resolve(path))));
   return basename(a) === basename(b) && folderOf(a) === folderOf(b);
-}
-
-function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[] {
-  const groups = new Map<Uncertainty, AffectedGroup>();
-  for (const key of keys) {
-    const group = groups.get(key.doubt) ?? { doubt: key.doubt, count: 0, examples: [] };
-    groups.set(key.doubt, group);
-    if (group.count++ < EXAMPLES_MAX) group.examples.push(key);
-  }
-  return [...groups.values()];
 }
 
 function writeLost(losses: readonly Loss[], keys: Iterable<AffectedKey>, staged: StagedFile): void {
@@ -162,8 +239,8 @@ function writeLost(losses: readonly Loss[], keys: Iterable<AffectedKey>, staged:
     text += `${JSON.stringify(line)}\n`;
     if (text.length >= LOST_CHUNK_SIZE) flush();
   };
-  for (const { kind, message, revisions } of losses) {
-    if (!revisions) add({ loss: kind, message });
+  for (const { kind, message, revisions, entries } of losses) {
+    if (!revisions) add({ loss: kind, message, entries });
     for (const range of revisions ?? []) add({ loss: kind, ...range });
   }
   for (const key of keys) add(affectedJson(key));

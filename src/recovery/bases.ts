@@ -4,17 +4,18 @@ import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
+import { EffectiveWal, isCertainSpan } from '../member/effective-wal.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
-import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
+import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
-import { lastWritesOf, leadsTo } from '../state/shared-history.ts';
+import { lastWritesOf, leadsTo, shareMember } from '../state/shared-history.ts';
 import type { Loss } from '../state/losses.ts';
 import { differentHistories } from './pages/record-set.ts';
 import type { StateTree } from './pages/tree.ts';
@@ -37,6 +38,8 @@ export interface RecoveryBase {
 /** A base before it is checked. */
 export interface BaseCandidate extends Pick<RecoveryBase, 'revision' | 'compactRevision'> {
   point: AppliedPoint;
+  /** The WAL of its directory, if this is the live tree and that WAL holds its last entry. */
+  ownWal?: EffectiveWal | undefined;
   /** Returns undefined if the state is damaged, or disagrees with another input. */
   open(): Promise<RecoveryBase | undefined>;
 }
@@ -62,14 +65,30 @@ export function listCandidates(readable: ReadableInputs): BaseCandidate[] {
       tree?.index === undefined || tree.isOpenEnded ? [] : candidateOf(database, tree, readable),
     ),
   );
-  candidates.sort((a, b) => b.revision - a.revision);
+  candidates.sort((a, b) => b.revision - a.revision || b.point.index - a.point.index);
+  // Its directory ties a member's database to the WAL, so it is the better base if the WAL leads as far.
+  const [newest] = candidates;
+  const own = candidates.findIndex(
+    ({ ownWal, revision }) =>
+      ownWal !== undefined &&
+      ((ownWal.isRestored && revision === newest!.revision) ||
+        (ownWal.commit >= newest!.point.index &&
+          wal.termAt(newest!.point.index) !== undefined &&
+          !wal.contradicts(newest!.point))),
+  );
+  if (own > 0 && !newest!.ownWal) candidates.unshift(...candidates.splice(own, 1));
   if (wal.isFromStart) {
-    const rows = new BoltView(emptyDatabase(wals[0]!.path, version).source);
-    const state = { point: { index: 0, term: undefined }, revision: 1, compactRevision: -1 };
-    const base: RecoveryBase = { ...state, kind: 'empty database', path: wals[0]!.path, rows, losses: [] };
-    candidates.push({ ...state, open: () => Promise.resolve(base) });
+    const base = emptyBase(wals[0]!.path, version);
+    candidates.push({ ...base, open: () => Promise.resolve(base) });
   }
   return candidates;
+}
+
+/** Returns the state before the first entry. `path` names it in the report. */
+export function emptyBase(path: string, version: Version): RecoveryBase & { point: AppliedPoint } {
+  const rows = new BoltView(emptyDatabase(path, version).source);
+  const state = { point: { index: 0, term: undefined }, revision: 1, compactRevision: -1 };
+  return { ...state, kind: 'empty database', path, rows, losses: [] };
 }
 
 function candidateOf(database: InputDatabase, tree: StateTree, readable: ReadableInputs): BaseCandidate {
@@ -85,7 +104,12 @@ function candidateOf(database: InputDatabase, tree: StateTree, readable: Readabl
     const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
     return isRestoredFrom ? asRestored(base) : base;
   };
-  return { ...state, open: once(open) };
+  const ownWal = tree === database.live ? database.member?.wal?.wal : undefined;
+  return {
+    ...state,
+    ownWal: ownWal?.termAt(point.index) === undefined ? undefined : ownWal,
+    open: once(open),
+  };
 }
 
 function once<T>(run: () => Promise<T>): () => Promise<T> {
@@ -116,57 +140,56 @@ async function isUsable(
   return (await findDisagreement(database, tree, readable)) === undefined;
 }
 
-/** Compares a tree with the WALs and with other databases. A SHA-256 outweighs a difference from a database. */
+/** Compares a tree with its own WAL, or else with one that holds its last entry. */
+async function findWalContradiction(
+  database: InputDatabase,
+  { source, schema }: StateTree,
+  { wals, pacer }: ReadableInputs,
+): Promise<CorruptError | undefined> {
+  const index = schema.consistentIndex ?? 0;
+  const witness =
+    database.member?.wal ?? wals.find(({ wal }) => wal.firstIndex <= index && index <= wal.lastIndex);
+  if (!witness || !witness.wal.spans().slice(-1).every(isCertainSpan)) return undefined;
+  const findings: Finding[] = [];
+  const subject = { file: database.name, rows: new BoltView(source), schema, wal: witness.wal, pacer };
+  await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
+  const found = findings.find((finding) => affectedBy(finding) === 'base');
+  return found && new CorruptError(found.code, found.message, { where: found.where });
+}
+
+/**
+ * Compares a tree with the WALs and with other undamaged databases. A WAL entry outweighs a SHA-256, which outweighs a
+ * database without one. Throws `agreement.cluster` for two histories.
+ */
 async function findDisagreement(
   database: InputDatabase,
-  { source, schema, revision }: StateTree,
-  { databases, wals, pacer }: ReadableInputs,
+  tree: StateTree,
+  readable: ReadableInputs,
 ): Promise<CorruptError | undefined> {
-  const rows = new BoltView(source);
-  const index = schema.consistentIndex ?? 0;
-  const own = database.member?.wal;
-  const witness = own ?? wals.find(({ wal }) => wal.firstIndex <= index && index <= wal.lastIndex);
-  const findings: Finding[] = [];
-  if (witness) {
-    const subject = { file: database.name, rows, schema, wal: witness.wal, pacer };
-    await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
-  }
-  const found = findings.find((finding) => affectedBy(finding) === 'base');
-  if (found) return new CorruptError(found.code, found.message, { where: found.where });
-
+  const { databases, pacer } = readable;
+  const contradiction = await findWalContradiction(database, tree, readable);
+  if (contradiction) return contradiction;
   const others = databases.filter(
-    (other) => other !== database && other.live && other.member !== (database.member ?? 0),
+    (other) => other !== database && other.live && !other.origin && other.member !== (database.member ?? 0),
   );
   for (const other of others.slice(0, COMPARED_MAX)) {
-    const { equal, different, differentAtEnd } = await compareRecords(
-      rows,
-      new BoltView(other.live!.source),
-      pacer,
-    );
-    const isRelated =
-      equal > 0 ? equal >= different : different === 0 && shareMember(schema, other.live!.schema);
-    if (!isRelated) throw differentHistories(database.name, other.name);
+    const views = [tree, other.live!].map(({ source }) => new BoltView(source));
+    const { equal, different, differentAtEnd } = await compareRecords(views[0]!, views[1]!, pacer);
+    const mayBeAncestor = readable.wals.length > 0 || shareMember(tree.schema, other.live!.schema);
+    if ((different === 0 && (equal > 0 || mayBeAncestor)) || !(await other.check(pacer))) continue;
     // After a restore, two undamaged files share their old records, and differ in all later ones.
-    if (different > 0 && (await other.check(pacer))) {
-      const isChecksummed = database.digest === 'good';
-      const isNewer = revision > other.live!.revision;
-      const isFork =
-        (isChecksummed && other.digest === 'good') || differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
-      if (isFork) throw differentHistories(database.name, other.name);
-    }
-    if (different > 0 && database.digest !== 'good')
+    const isChecksummed = database.digest === 'good';
+    const isNewer = tree.revision > other.live!.revision;
+    const isFork =
+      equal < Math.max(different, 1) ||
+      (isChecksummed && other.digest === 'good' && readable.wals.length === 0) ||
+      differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
+    if (isFork) throw differentHistories(database.name, other.name);
+    other.damage = await findWalContradiction(other, other.live!, readable);
+    if (!isChecksummed && !other.damage)
       return new CorruptError('agreement.content', `its records differ from those of ${other.name}`);
   }
   return undefined;
-}
-
-/** Returns whether two databases list a common member, or one of them lists none. */
-export function shareMember(a: SchemaState, b: SchemaState): boolean {
-  const idsOf = ({ members, removedMembers }: SchemaState): bigint[] => [
-    ...members.map(({ id }) => id),
-    ...removedMembers,
-  ];
-  return a.members.length === 0 || b.members.length === 0 || idsOf(a).some((id) => idsOf(b).includes(id));
 }
 
 /** Counts the records that both views hold, by whether they are equal. Stops at the first damage. */
@@ -244,8 +267,16 @@ export function findForeignWal({
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
     if (!member && isRenumbered) return differentHistories(name, wals[0]!.path);
-    const mayPrecedeRestore = memberTree ? !isNewer && wal.whyIncomplete !== undefined : wal.isRestored;
-    const isExcused = !member && (isNewcomer || mayPrecedeRestore);
+    const hasSuccessor = databases.some(
+      (other) =>
+        other.live &&
+        other.live.revision >= live.revision &&
+        !isForeignWal({ schema: other.live.schema, wal }),
+    );
+    const mayPrecede = memberTree
+      ? !isNewer && wal.whyIncomplete !== undefined
+      : wal.isRestored || (hasSuccessor && wal.whyIncomplete !== undefined);
+    const isExcused = !member && (isNewcomer || mayPrecede);
     if (!isExcused && isForeignWal({ schema, wal })) return foreignWal({ file: name, wal });
   }
   return undefined;

@@ -1,22 +1,18 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
 import { latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
-import { checkAgreement } from '../check/agreement.ts';
-import { countWrites, flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
-import { affectedBy, ignoreDamage } from '../errors.ts';
+import { flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
+import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
-import { schemaOfView } from '../member/schema-reader.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 import type { ReadableInputs } from './bases.ts';
-import type { InputDatabase } from './inputs/database.ts';
-import type { RecoveryInputs } from './inputs/inputs.ts';
-import type { InputWal } from './inputs/merged-wal.ts';
-import { checkLineage } from './lineage.ts';
 import type { AffectedKey, Uncertainty, Loss, SourceCount } from '../state/losses.ts';
+import { countRevisions } from '../state/ranges.ts';
 import { readRecord } from './pages/found-record.ts';
 import { addedRecords, type Replayed } from './replay-to.ts';
+import type { BehindGap } from './salvage/behind-gap.ts';
 import type { Salvaged } from './salvage/salvage.ts';
 
 export interface LossReport {
@@ -28,170 +24,68 @@ export interface LossReport {
   warnings: string[];
 }
 
-type Result = Replayed & { salvaged?: Salvaged };
-type KnownInputs = ReadableInputs & { recoveryInputs: RecoveryInputs };
+/** A state that a base was advanced to. */
+export interface Attempt extends Replayed {
+  salvaged?: Salvaged;
+  behindGap?: BehindGap;
+}
 
-export async function reportLosses(result: Result, inputs: KnownInputs): Promise<LossReport> {
-  const { recoveryInputs, databases, wal } = inputs;
-  const { base, salvaged, point, isAtGoal } = result;
-  const inBase = [...base.losses, ...(salvaged ? await unexplainedDamage(salvaged, inputs) : [])];
-  const atEnd = isAtGoal ? [] : lossesAtEnd(result, inputs);
+/** Lists what the planner knows to be lost. The audit adds what it cannot prove. */
+export async function reportLosses(result: Attempt, inputs: ReadableInputs): Promise<LossReport> {
+  const { databases, wal } = inputs;
+  const { base, salvaged, behindGap, point, isAtGoal } = result;
+  const losses = [...base.losses, ...result.losses];
+  if (salvaged?.isOpenEnded) {
+    const message = `writes after revision ${salvaged.revision} may be lost: the end of the database is damaged`;
+    losses.push({ kind: 'later-writes', message });
+  }
+  if (behindGap) losses.push(describeGap(behindGap));
   const damage = databases.flatMap(({ name, damage, live }) =>
     damage || !live
       ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
       : [],
   );
-  const forced = inputs.wals.filter(({ wal }) => (base.point?.index ?? Infinity) < wal.lastForcedIndex);
-  const lineage = await checkLineage(result, inputs);
   return {
     sources: await countSources(result, inputs),
-    losses: [...recoveryInputs.losses, ...inBase, ...result.losses, ...atEnd, ...lineage.losses],
+    losses,
     *affectedKeys() {
-      let isIncomplete = inBase.length > 0 || salvaged?.isOpenEnded === true;
-      for (const key of salvaged ? uncertainKeys(salvaged) : []) {
-        isIncomplete = true;
-        yield key;
-      }
-      if (isIncomplete && base.point && point) {
-        const named = namedKeys(wal.entriesIn(base.point.index, point.index), 'replayed');
-        yield* distinct(named, deletedKeys(result));
-      }
-      if (point && !isAtGoal)
-        yield* distinct(namedKeys(wal.entriesIn(point.index, wal.lastIndex), 'not-applied'));
+      if (salvaged) yield* uncertainKeys(salvaged);
+      const { ambiguous = [], disputed = [] } = result.replay ?? {};
+      const isExact = !salvaged && base.losses.length === 0;
+      const guessed = [...ambiguous, ...disputed].map(({ index }) => index - 1);
+      const certainUpTo = Math.min(
+        ...guessed,
+        behindGap?.after ?? Infinity,
+        isExact ? Infinity : (base.point?.index ?? Infinity),
+      );
+      const last = behindGap?.upTo ?? point?.index;
+      if (last !== undefined && certainUpTo < last)
+        yield* distinct(namedKeys(wal.entriesIn(certainUpTo, last), 'replayed'), deletedKeys(result));
+      if (isAtGoal) return;
+      const after = last ?? 0;
+      const unapplied = [
+        wal.entriesIn(after, wal.lastIndex),
+        ...wal.uncertain.map((span) => span.entries({ after: behindGap?.after ?? after, upTo: Infinity })),
+      ];
+      yield* distinct(...unapplied.map((entries) => namedKeys(entries, 'not-applied')));
     },
-    warnings: [
-      ...damage,
-      ...recoveryInputs.warnings,
-      ...result.warnings,
-      ...lineage.warnings,
-      ...forced.map(
-        ({ wal }) =>
-          `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`,
-      ),
-    ],
+    warnings: [...damage, ...result.warnings],
   };
 }
 
-/** Returns whether a database that was not usable may hold later writes than the result. */
-export function mayBeNewer(
-  { live, isRootCertain }: InputDatabase,
-  result: Replayed,
-  readable: ReadableInputs,
-): boolean {
-  if (live && live.revision > result.revision) return true;
-  const isEndKnown =
-    isRootCertain && (!live!.isOpenEnded || (live!.index ?? Infinity) <= (result.point?.index ?? 0));
-  return !isEndKnown && !reachesEndOfWal(result, readable);
-}
-
-/** Returns whether the result has all committed entries of a WAL whose end is intact. */
-function reachesEndOfWal({ point }: Replayed, { wals, wal }: ReadableInputs): boolean {
-  if (!point || wal.contradicts(point) || wal.reach(point) !== wal.lastIndex) return false;
-  return wals.some((one) => one.endLoss === undefined && one.wal.lastIndex === wal.lastIndex);
-}
-
-function lossesAtEnd(result: Result, inputs: KnownInputs): Loss[] {
-  const { point, revision, salvaged } = result;
-  const { wal, wals, databases, recoveryInputs } = inputs;
-  const losses: Loss[] = [];
-  const later = (reason: string): void =>
-    void losses.push({
-      kind: 'later-writes',
-      message: `writes after revision ${revision} may be lost: ${reason}`,
-    });
-  if (salvaged?.isOpenEnded) {
-    const message = `writes after revision ${salvaged.revision} may be lost: the end of the database is damaged`;
-    losses.push({ kind: 'later-writes', message });
-  }
-  if (!point || wal.contradicts(point)) {
-    if (wal.lastIndex > 0) later('the WAL does not continue this state');
-  } else {
-    const reach = wal.reach(point);
-    const writeCount = countWrites(wal.entriesIn(point.index, reach));
-    const tail = `${describeEntries(point.index + 1, reach)} with ${plural(writeCount, 'write')}`;
-    if (writeCount > 0 && result.losses.length === 0)
-      losses.push({ kind: 'uncommitted', message: `${tail} may not be committed; --keep-tail applies them` });
-    const indexes = databases.map(({ live }) =>
-      live && (live.revision > revision || live.isOpenEnded) ? (live.index ?? 0) : 0,
-    );
-    const last = Math.max(
-      wal.lastIndex,
-      recoveryInputs.snapshotIndex,
-      ...indexes,
-      ...wals.map((one) => one.wal.commit),
-    );
-    if (last > reach)
-      later(`entry ${reach + 1} is missing, so ${describeEntries(reach + 1, last)} cannot be applied`);
-  }
-  if (losses.some(({ kind }) => kind === 'later-writes')) return losses;
-  const reason = endOfInputs(result, inputs);
-  if (reason !== undefined) later(reason);
-  return losses;
-}
-
-/** Returns the reason why the inputs may end too early, if there is one. */
-function endOfInputs(result: Result, readable: ReadableInputs): string | undefined {
-  const { wal, wals, databases } = readable;
-  const writerIdOf = (one: InputWal): bigint | undefined => one.wal.reader.metadata?.nodeId;
-  for (const damaged of wals.filter(({ endLoss }) => endLoss !== undefined)) {
-    const { lastIndex } = damaged.wal;
-    const intact = wals.filter((one) => one.endLoss === undefined && one.wal.lastIndex >= lastIndex);
-    const isContinued = intact.some(
-      (one) => writerIdOf(one) === writerIdOf(damaged) && one.wal.lastIndex > lastIndex,
-    );
-    // Entries that only one of three members had were not acknowledged. One other member may have been behind.
-    if (!isContinued && new Set(intact.map(writerIdOf)).size < 2) return `${damaged.path} ${damaged.endLoss}`;
-  }
-  if (reachesEndOfWal(result, readable)) return undefined;
-  const withRoot = databases.find(({ isRootLost }) => isRootLost);
-  if (withRoot) return `the newest root page of ${withRoot.name} is lost`;
-  // A member whose database is as new as the result needs its own WAL. A backup never has one.
-  const member = databases.find(
-    (one) => one.member && (one.live?.revision ?? Infinity) >= result.revision,
-  )?.member;
-  if (member)
-    return member.wal ? `${member.walDir} ends before the database` : `${member.walDir} has no segments`;
-  return wals.length > 0 && result.base.kind !== 'backup'
-    ? `the WAL ends at entry ${wal.lastIndex}`
-    : undefined;
-}
-
-function describeEntries(first: number, last: number): string {
-  return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
-}
-
-/** Returns losses for damage that a check has found, but that the salvage could neither locate nor repair. */
-async function unexplainedDamage(
-  salvaged: Salvaged,
-  { databases, wals, pacer }: KnownInputs,
-): Promise<Loss[]> {
-  const { rows, records, index } = salvaged;
-  const messages: string[] = [];
-  for (const { name, digest, file, misplacedMeta } of databases) {
-    const isUnconfirmed = records.some(
-      ({ origin, holders }) => origin.source === file && (holders & (holders - 1)) === 0,
-    );
-    if (digest === 'wrong' && isUnconfirmed)
-      messages.push(`a value may be wrong: the SHA-256 of ${name} does not match`);
-    if (misplacedMeta !== undefined && isUnconfirmed)
-      messages.push(`a value may be wrong: a meta page was written to offset ${misplacedMeta} of ${name}`);
-  }
-  const witness = wals.find(
-    ({ wal }) => index !== undefined && wal.firstIndex <= index && index <= wal.lastIndex,
-  );
-  if (witness && salvaged.losses.length === 0 && !salvaged.isOpenEnded) {
-    const file = databases[0]!.name;
-    const schema = schemaOfView(rows, file);
-    await checkAgreement({
-      file,
-      rows,
-      schema,
-      wal: witness.wal,
-      sink: ({ code, message }) => affectedBy({ code }) === 'base' && messages.push(message),
-      pacer,
-    }).catch(ignoreDamage);
-  }
-  return messages.map((message) => ({ kind: 'values', message }));
+function describeGap({ after, missing }: BehindGap): Loss {
+  const count = countRevisions(missing);
+  if (count === 0)
+    return {
+      kind: 'entries',
+      message: `the entries after ${after} were applied to a state that may not be theirs`,
+    };
+  const lost = `${plural(count, 'WAL entry', 'WAL entries')} ${count === 1 ? 'is' : 'are'} lost, first entry ${missing[0]!.first}`;
+  return {
+    kind: 'entries',
+    message: `${lost}; any key may lack a write, and the later revisions differ`,
+    entries: missing,
+  };
 }
 
 /** Doubts about the bytes of a record. They matter even if the key has a later record. */
@@ -233,7 +127,7 @@ function* namedKeys(entries: Iterable<WalEntry>, doubt: Uncertainty): Generator<
 }
 
 /** Yields the keys that the replay deleted. The revocation of a lease does not name its keys. */
-function* deletedKeys(result: Result): Generator<AffectedKey> {
+function* deletedKeys(result: Attempt): Generator<AffectedKey> {
   const record = new RecordView();
   for (const { key, value } of addedRecords(result)) {
     record.decodeRevision(key, 0, key.length);
@@ -263,7 +157,7 @@ function requestIn(entry: WalEntry): ReturnType<typeof v3RequestOf> {
   }
 }
 
-async function countSources(result: Result, { wals, pacer }: KnownInputs): Promise<SourceCount[]> {
+async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): Promise<SourceCount[]> {
   const { base, salvaged, revision } = result;
   const sources: SourceCount[] = [];
   const sourceOf = ({ path, by }: Omit<SourceCount, 'recordCount'>): SourceCount => {
@@ -277,6 +171,7 @@ async function countSources(result: Result, { wals, pacer }: KnownInputs): Promi
     const source = sourceOf({ path: base.path, by: 'tree' });
     await eachRecord(result.rows, { pacer }, ({ main }) => main <= base.revision && ++source.recordCount > 0);
   }
-  for (const _ of addedRecords(result)) sourceOf({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
+  for (const { value } of addedRecords(result))
+    if (value.length > 0) sourceOf({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
   return sources;
 }

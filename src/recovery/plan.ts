@@ -9,24 +9,26 @@ import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { encodeOrigin, ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
+import type { Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
+import { claimedSource, type RecoveryClaim } from './audit/case.ts';
 import {
-  findForeignWal,
   type BaseCandidate,
+  emptyBase,
+  findForeignWal,
   listCandidates,
-  type RecoveryBase,
   type ReadableInputs,
+  type RecoveryBase,
 } from './bases.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
-import { type LossReport, reportLosses, mayBeNewer } from './loss-report.ts';
-import type { Loss } from '../state/losses.ts';
+import { type Attempt, type LossReport, reportLosses } from './loss-report.ts';
 import { byRecency } from './pages/tree.ts';
 import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
-import { salvage, type Salvaged } from './salvage/salvage.ts';
+import { replayBehindGap } from './salvage/behind-gap.ts';
+import { salvage } from './salvage/salvage.ts';
 
 export interface RecoveryOptions {
   /** The point at which to stop. By default everything is recovered. */
@@ -48,66 +50,104 @@ export interface RecoveryPlan extends LossReport {
   revision: number;
   /** Description of the point that `until` names. */
   until: string | undefined;
+  /** Description of the last point, if that of `until` was not reached. */
+  end: string | undefined;
+  /** The origin record of the base. */
+  origin: Origin | undefined;
+  /** The result as the audit sees it. */
+  claim: RecoveryClaim;
 }
 
-/** A state that a base was advanced to. */
-export interface Attempt extends Replayed {
-  salvaged?: Salvaged;
-}
-
-type Planning = ReadableInputs &
-  Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[]; inputLosses: readonly Loss[] };
+type Planning = ReadableInputs & Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[] };
 
 const EVERYTHING: Goal = { revision: Infinity, index: Infinity };
 
 /** Throws `recover.nothing` if no state can be built, and `agreement.cluster` for the files of different clusters. */
 export async function planRecovery(
-  recoveryInputs: RecoveryInputs,
+  { databases, wals, derived, warnings }: RecoveryInputs,
   options: RecoveryOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
-  const planning = startPlanning(recoveryInputs, options, pacer);
-  let { goal, message } = await findGoal(options.until, planning);
-  let attempt = await bestAttempt(goal, planning);
-  if (await hasRejectedTxns(attempt, planning)) {
-    planning.keepsTxnReads = true;
-    ({ goal, message } = await findGoal(options.until, planning));
-    attempt = await bestAttempt(goal, planning);
-  }
-  const lossReport = await reportLosses(attempt, { ...planning, recoveryInputs });
-  if (options.until && !attempt.isAtGoal && lossReport.losses.length === 0) {
-    const last = 'index' in options.until ? `entry ${attempt.point?.index}` : `revision ${attempt.revision}`;
-    throw new ToolError('mvcc.future', `${message} is in the future: the inputs end at ${last}`);
-  }
-  const { base, replay, rows, revision } = attempt;
-  if (message !== undefined && (!attempt.point || attempt.salvaged)) markOrigin(attempt, message);
-  const { kind, path, point } = base;
+  const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
+  const [earlier] = derived
+    .filter(({ origin }) => origin!.command === 'recover')
+    .sort((a, b) => indexOf(b) - indexOf(a));
+  const plan = await planFrom({ databases, wals, warnings }, options, pacer).catch((error: unknown) => {
+    if (earlier && error instanceof ToolError && error.code === 'recover.nothing') return undefined;
+    throw error;
+  });
+  // An earlier result with losses ranks below the files that it was made from.
+  const reached = plan && (schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex ?? 0);
+  if (plan && (!earlier || options.until || indexOf(earlier) <= reached!)) return plan;
+  return await planFrom({ databases: [earlier!], wals: [], warnings }, options, pacer);
+}
+
+type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'warnings'>;
+
+async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pacer): Promise<RecoveryPlan> {
+  const planning = startPlanning(inputs, options, pacer);
+  const { until, keepsTail, targetVersion } = options;
+  const { goal, message, searched } = await findGoal(until, planning);
+  const attempt = until ? await bestAttempt(goal, planning) : await furthestAttempt(planning);
+  const { base, replay, rows, revision, isAtGoal, point } = attempt;
+  const report = await reportLosses(attempt, planning);
+  const claimOf = (one: Attempt): Pick<RecoveryClaim, 'rows' | 'source'> => ({
+    rows: one.rows,
+    source: sourceOf(one),
+  });
+  const origin = planning.databases.find(({ name }) => name === base.path)?.origin;
   return {
-    ...lossReport,
-    base: { kind, path, revision: base.revision, index: point?.index },
+    ...report,
+    warnings: [...inputs.warnings, ...report.warnings],
+    base: { kind: base.kind, path: base.path, revision: base.revision, index: base.point?.index },
     replay,
     rows,
     revision,
     until: message,
+    origin: base.point?.index === 0 ? undefined : origin,
+    end:
+      until && !isAtGoal ? ('index' in until ? `entry ${point?.index}` : `revision ${revision}`) : undefined,
+    claim: { ...claimOf(attempt), searched: searched && claimOf(searched), until, keepsTail, targetVersion },
   };
 }
 
-/**
- * Marks a result from which later records were dropped. It keeps their consistent index, so no WAL may be applied to
- * it.
- */
-function markOrigin({ base, rows, revision }: Attempt, until: string): void {
-  const schema = schemaOfView(rows, base.path, () => {});
-  const changes = [...(originOf(schema, base.revision)?.changes ?? []), `stopped at ${until}`];
-  rows.put(
-    'meta',
-    Buffer.from(ORIGIN_KEY),
-    encodeOrigin({ command: 'recover', changes }, { ...schema, revision }),
-  );
+function sourceOf({ base, behindGap }: Attempt): RecoveryClaim['source'] {
+  if (base.kind === 'salvaged records' || base.losses.length > 0 || behindGap) return undefined;
+  return claimedSource(base.kind, base.path);
+}
+
+/** Returns the best attempt, with the entries behind a gap. */
+async function furthestAttempt(planning: Planning): Promise<Attempt> {
+  const { wal, wals, version } = planning;
+  const job = { ...planning, goal: EVERYTHING };
+  const found = await findAttempt(EVERYTHING, planning);
+  const attempt =
+    found ??
+    (wal.lastIndex > 0
+      ? await replayTo(emptyBase(wals[0]!.path, version), { ...job, goal: { revision: 1, index: 0 } })
+      : undefined);
+  const after = attempt && startOfGap(attempt, planning);
+  const behindGap = after === undefined ? undefined : await replayBehindGap(attempt!, after, job);
+  if (behindGap) return { ...attempt!, behindGap, revision: behindGap.revision, isAtGoal: false };
+  if (!found) throw nothingLeft(planning);
+  return found;
+}
+
+/** Returns the last entry whose effect the state certainly has, if the WAL is of its history and cannot continue it. */
+function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Planning): number | undefined {
+  if (salvaged?.isOpenEnded) {
+    // Entries that lead to the end of the database can be applied again, because the last write of a key wins.
+    const newest = salvaged.records.at(-1)?.origin.path;
+    const { member, live } = databases.find(({ name }) => name === newest) ?? databases[0]!;
+    return (member?.wal?.wal.lastIndex ?? -1) >= (live?.index ?? 0) ? 0 : undefined;
+  }
+  if (!point || wal.contradicts(point)) return undefined;
+  const isStart = base.kind === 'empty database' && !wal.isFromStart;
+  return isStart || wal.reach(point) < wal.lastIndex ? point.index : undefined;
 }
 
 function startPlanning(
-  { databases: found, wals, warnings, losses: inputLosses }: RecoveryInputs,
+  { databases: found, wals, warnings }: UsedInputs,
   options: RecoveryOptions,
   pacer: Pacer,
 ): Planning {
@@ -134,40 +174,36 @@ function startPlanning(
   const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepsTail = false } = options;
-  return { ...readable, candidates: listCandidates(readable), targetVersion, keepsTail, inputLosses };
+  return { ...readable, candidates: listCandidates(readable), targetVersion, keepsTail };
 }
 
-/** Finds a deletion or a time in the newest state, or else in the history that the WAL adds to an older state. */
-async function findGoal(
-  until: Until | undefined,
-  planning: Planning,
-): Promise<{ goal: Goal; message?: string }> {
+/** Finds a deletion or a time in the newest state. If that is compacted, searches the histories of older states. */
+async function findGoal(until: Until | undefined, planning: Planning): Promise<FoundGoal> {
   if (!until) return { goal: EVERYTHING };
   if ('index' in until) return { goal: { ...EVERYTHING, ...until }, message: `entry ${until.index}` };
   if ('revision' in until)
     return { goal: { ...EVERYTHING, ...until }, message: `revision ${until.revision}` };
   const { wal, candidates, pacer } = planning;
   const job = { ...planning, goal: EVERYTHING, keepsHistory: true };
-  const oldestFirst = candidates.filter(({ point }) => wal.continues(point)).reverse();
-  const searches = [
-    () => bestAttempt(EVERYTHING, job),
-    async () => {
-      for (const candidate of oldestFirst) {
-        const base = await candidate.open();
-        if (base) return await replayTo(base, job);
-      }
-      return undefined;
-    },
-  ];
-  let result: { goal: Goal; message: string } | ToolError | undefined;
-  for (const search of searches) {
-    const attempt = await search();
-    if (!attempt) continue;
-    const { rows, revision: newest, base } = attempt;
+  // The oldest state that the WAL continues has the longest history up to the end.
+  const continued = candidates.filter(({ point }) => wal.continues(point)).reverse();
+  async function* histories(): AsyncGenerator<Attempt> {
+    yield await bestAttempt(EVERYTHING, job);
+    let isContinued = false;
+    for (const candidate of [...continued, ...candidates.filter((one) => !continued.includes(one))]) {
+      const base: RecoveryBase | undefined =
+        isContinued && continued.includes(candidate) ? undefined : await candidate.open();
+      isContinued ||= base !== undefined;
+      if (base) yield (await replayTo(base, job))!;
+    }
+  }
+  let result: FoundGoal | ToolError | undefined;
+  for await (const searched of histories()) {
+    const { rows, base } = searched;
     const subject = {
       ...base,
       rows,
-      revision: newest,
+      revision: searched.revision,
       index: undefined,
       entries: () => [],
       isFromStart: false,
@@ -175,11 +211,11 @@ async function findGoal(
     };
     try {
       const { revision, message } = await resolveUntil(until, subject);
-      result = { goal: { ...EVERYTHING, revision }, message };
+      result = { goal: { ...EVERYTHING, revision }, message, searched };
       if (revision >= base.compactRevision) break;
     } catch (error) {
       if (!(error instanceof ToolError) || error.code !== 'recover.until') throw error;
-      // The second search covers more history, so its error replaces that of the first.
+      // A later search covers older history, so its error replaces the earlier one.
       if (!result || result instanceof ToolError) result = error;
     }
   }
@@ -187,15 +223,44 @@ async function findGoal(
   return result!;
 }
 
+interface FoundGoal {
+  goal: Goal;
+  message?: string;
+  /** The history in which the goal was found. */
+  searched?: Attempt;
+}
+
 async function bestAttempt(goal: Goal, planning: Planning): Promise<Attempt> {
+  const attempt = await findAttempt(goal, planning);
+  if (attempt) return attempt;
+  throw goal === EVERYTHING ? nothingLeft(planning) : compactedAway(goal);
+}
+
+async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | undefined> {
   const job = { ...planning, goal };
   const exact = await fromUndamaged(job);
-  const isSalvaged =
-    !exact || (!exact.isAtGoal && planning.databases.some((one) => mayBeNewer(one, exact, planning)));
+  let isSalvaged = !exact;
+  for (const database of exact?.isAtGoal === false ? planning.databases : [])
+    isSalvaged ||= await mayBeLater(database, exact!, planning.pacer);
   const salvaged = isSalvaged ? await fromSalvage(exact, job) : undefined;
-  const best = salvaged && salvaged.revision > (exact?.revision ?? 0) ? salvaged : exact;
-  if (best) return best;
-  throw goal === EVERYTHING ? nothingLeft(planning) : compactedAway(goal);
+  if (!salvaged || !exact) return salvaged ?? exact;
+  const lead = salvaged.revision - exact.revision || (salvaged.point?.index ?? 0) - (exact.point?.index ?? 0);
+  return lead > 0 ? salvaged : exact;
+}
+
+/** Returns whether a database that was not usable may hold later writes. The end of a WAL says nothing about that. */
+async function mayBeLater(
+  database: InputDatabase,
+  { base, revision, point }: Replayed,
+  pacer: Pacer,
+): Promise<boolean> {
+  const { name, live, isRootCertain } = database;
+  if (name === base.path && base.kind !== 'older meta page' && isRootCertain) return false;
+  if (live && live.revision > revision) return true;
+  const hasLaterEntry = (live?.index ?? Infinity) > (point?.index ?? 0);
+  if (isRootCertain && (!hasLaterEntry || (await database.check(pacer)))) return false;
+  const last = await database.lastPosition(pacer);
+  return last.revision > revision || (last.revision === revision && last.index > (point?.index ?? 0));
 }
 
 /** Advances the newest undamaged base that is not past the goal. Tries more bases only if they may get further. */
@@ -246,9 +311,8 @@ async function fromSalvage(
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
 }
 
-function nothingLeft({ databases, wals, inputLosses }: Planning): CorruptError {
+function nothingLeft({ databases, wals }: Planning): CorruptError {
   const reasons = [
-    ...inputLosses.map(({ message }) => message),
     ...databases.map(
       ({ name, damage }) => `${name} holds no record${damage ? `, and ${damage.message}` : ''}`,
     ),
@@ -268,20 +332,4 @@ function compactedAway({ revision, index }: Goal): ToolError {
   return new ToolError('mvcc.compacted', `${point} was compacted in every input`, {
     hint: 'add a backup from before that point to the inputs; the WAL then fills the rest',
   });
-}
-
-/** Returns whether the replay applied such transactions, although the revision of a later database excludes them. */
-export async function hasRejectedTxns(
-  { base, replay }: Replayed,
-  job: ReadableInputs & Omit<ReplayJob, 'goal'>,
-): Promise<boolean> {
-  const [first] = replay?.ambiguous ?? [];
-  if (!first || base.kind === 'salvaged records') return false;
-  const witness = job.databases.find(
-    ({ live }) => live && !live.isOpenEnded && (live.index ?? 0) >= first.index,
-  )?.live;
-  if (!witness) return false;
-  const goal = { revision: Infinity, index: witness.index! };
-  const strict = await replayTo(base, { ...job, goal, keepsTxnReads: true });
-  return strict?.isAtGoal === true && strict.revision === witness.revision;
 }

@@ -1,9 +1,9 @@
 /** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
 import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
+import type { Member } from '../format/proto/member-json.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../member/replay.ts';
-import { describeAmbiguous, describeDisputed } from '../state/member-replay.ts';
 import { resolveUntil } from '../state/until.ts';
 import type { Applier } from '../store/apply/applier.ts';
 import type { Pair } from '../store/backend/backend.ts';
@@ -32,8 +32,6 @@ export interface ReplayJob {
   keepsTail: boolean;
   /** Leaves the records in place that a compaction in the WAL would delete. */
   keepsHistory?: boolean;
-  /** Rejects a transaction whose read fails, as a running member does. */
-  keepsTxnReads?: boolean;
   pacer: Pacer;
 }
 
@@ -72,8 +70,10 @@ export async function replayTo(
   let { point, revision } = base;
   const isAtGoal = (): boolean => revision >= goal.revision || (point?.index ?? 0) >= goal.index;
   function* select({ cluster, keys }: Applier): Generator<WalEntry> {
-    const voters = (): bigint[] => cluster.members().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
-    for (const entry of wal.entriesAfter(base.point!, { voters, keepsTail })) {
+    for (const entry of wal.entriesAfter(base.point!, {
+      voters: () => voterIdsOf(cluster.members()),
+      keepsTail,
+    })) {
       yield entry;
       point = { index: entry.index, term: entry.term };
       revision = keys.revision;
@@ -87,16 +87,14 @@ export async function replayTo(
     hasTerm: TRAITS[version].storesTerm,
     indexed,
     keepsHistory,
-    keepsTxnReads: job.keepsTxnReads,
+    // Only the entries after a member's own database may never have been applied by a running member.
+    keepsTxnReads: base.kind !== 'database',
     onMalformed,
     pacer,
   };
   const isContinued = point !== undefined && !isAtGoal() && wal.continues(point);
   const replay = isContinued ? await replayEntries(rows, select, options) : undefined;
-  const disputed = replay && describeDisputed(replay);
-  if (disputed) losses.push({ kind: 'later-writes', message: disputed });
-  const warnings = replay ? describeAmbiguous({ ...replay, disputed: [] }, targetVersion) : [];
-  return { base, rows, revision, point, replay, isAtGoal: isAtGoal(), losses, warnings };
+  return { base, rows, revision, point, replay, isAtGoal: isAtGoal(), losses, warnings: [] };
 }
 
 /** Drops the records after the goal. The other buckets have no history, so they stay as they are. */
@@ -120,4 +118,8 @@ export function* addedRecords({ base, rows }: Replayed): Generator<Pair> {
   const first = latin1(encodeRevision(base.revision + 1, 0));
   for (const [name, value] of rows.edits().get('key')?.rows ?? [])
     if (value && name >= first) yield { key: fromLatin1(name), value };
+}
+
+export function voterIdsOf(members: readonly Member[]): bigint[] {
+  return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
 }

@@ -12,6 +12,8 @@ export interface Loss {
    * - `values`: a value may be wrong, and it is unknown which one.
    * - `bucket`: leases, users, roles or v2 keys are lost or old.
    * - `history`: an input may be from the other side of a restore or an offline edit.
+   * - `entries`: WAL entries are missing, or their outcome is unknown, so any key that they wrote may be wrong.
+   * - `unproven`: nothing confirms the result, so keys may be missing, old or wrong.
    */
   kind:
     | 'revisions'
@@ -21,10 +23,28 @@ export interface Loss {
     | 'uncommitted'
     | 'values'
     | 'bucket'
-    | 'history';
+    | 'history'
+    | 'entries'
+    | 'unproven';
   message: string;
   revisions?: readonly RevisionRange[];
+  /** Indexes of the WAL entries that are lost. */
+  entries?: readonly RevisionRange[];
 }
+
+/** The kinds of loss, in words that name no file and no key. */
+export const LOSS_KINDS: Readonly<Record<Loss['kind'], string>> = {
+  revisions: 'revisions are lost',
+  'partial-revisions': 'transactions may be incomplete',
+  'compacted-keys': 'old keys may be missing',
+  'later-writes': 'later writes may be missing',
+  uncommitted: 'writes that may not be committed are missing',
+  values: 'values may be wrong',
+  bucket: 'leases, users, roles or v2 keys may be missing or old',
+  history: 'the inputs may be of two histories',
+  entries: 'the effect of some WAL entries is unknown',
+  unproven: 'nothing confirms the state',
+};
 
 /** Reasons why a key in the result may differ from the key in the cluster. */
 export const UNCERTAINTIES = {
@@ -58,4 +78,24 @@ export interface SourceCount {
   /** `tree`: reachable from a valid meta page. `WAL`: written by an entry. `page scan`: found in another page. */
   by: 'tree' | 'WAL' | 'page scan';
   recordCount: number;
+}
+
+/** The keys that are affected for one reason. */
+export interface AffectedGroup {
+  doubt: Uncertainty;
+  count: number;
+  /** The first few keys. */
+  examples: AffectedKey[];
+}
+
+const EXAMPLES_MAX = 10;
+
+export function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[] {
+  const groups = new Map<Uncertainty, AffectedGroup>();
+  for (const key of keys) {
+    const group = groups.get(key.doubt) ?? { doubt: key.doubt, count: 0, examples: [] };
+    groups.set(key.doubt, group);
+    if (group.count++ < EXAMPLES_MAX) group.examples.push(key);
+  }
+  return [...groups.values()];
 }

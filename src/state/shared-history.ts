@@ -12,6 +12,7 @@ import type { RequestOp } from '../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntrySpan, WalEntry } from '../member/effective-wal.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { encodeRevision, REVISION_SIZE } from '../store/mvcc/record.ts';
+import type { SchemaState } from '../store/schema/state.ts';
 
 export type Relation = 'same' | 'different' | 'unknown';
 
@@ -140,4 +141,13 @@ function changesOf(rows: readonly Pair[]): StoredChange[] | undefined {
   } catch (error) {
     return ignoreDamage(error);
   }
+}
+
+/** Returns whether two databases list a common member, or one of them lists none. */
+export function shareMember(a: SchemaState, b: SchemaState): boolean {
+  const idsOf = ({ members, removedMembers }: SchemaState): bigint[] => [
+    ...members.map(({ id }) => id),
+    ...removedMembers,
+  ];
+  return a.members.length === 0 || b.members.length === 0 || idsOf(a).some((id) => idsOf(b).includes(id));
 }

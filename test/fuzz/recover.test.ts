@@ -228,11 +228,12 @@ async function tryDamage(scene: Scene, random: Random, folder: string): Promise<
     assertTruthful(history, { versions, revision: report.revision, lost: readLost(lost) });
     // Without the end of the database, nothing shows at which revisions the WAL's entries were written.
     const isAnchored = !isInDatabase || edit.size === undefined;
-    const usurped = isInDatabase && !report.isComplete ? usurpedKeys(scene, bytes, damaged) : [];
+    const usurped = isInDatabase && report.verdict === 'PARTIAL' ? usurpedKeys(scene, bytes, damaged) : [];
     assertNothingWasted(isAnchored ? scene : { ...scene, rebuiltFrom: Infinity }, touched, versions, usurped);
-    if (isInDatabase && scene.isRedundant) assert.ok(report.isComplete, 'the WAL holds everything');
-    if (report.isComplete) assert.deepEqual(liveAt(versions), liveAt(history));
-    return report.isComplete ? 'complete' : (report.losses[0]?.kind ?? 'doubtful keys');
+    if (isInDatabase && scene.isRedundant)
+      assert.ok(report.verdict !== 'PARTIAL', 'the WAL holds everything');
+    if (report.verdict !== 'PARTIAL') assert.deepEqual(liveAt(versions), liveAt(history));
+    return report.verdict !== 'PARTIAL' ? 'complete' : (report.losses[0]?.kind ?? 'doubtful keys');
   } catch (error) {
     if (error instanceof ToolError && error.code === 'recover.nothing' && edit.size !== undefined)
       return 'nothing';

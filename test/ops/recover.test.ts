@@ -128,7 +128,7 @@ test('does not use the older meta page if the last commit contradicts a record t
   const { valueStart } = mapDatabase(database).records[0]!;
   database.write('V', database.indexOf('victim', valueStart));
   const dataDir = await member.directory({ database, firstIndex: 150 });
-  assert.equal((await plan(dataDir)).isComplete, false);
+  assert.equal((await plan(dataDir)).verdict, 'PARTIAL');
   using input = await openInput(dataDir, {}, plainContext());
   await assert.rejects(openBase(input.files, { pacer: new Pacer() }), { code: 'mvcc.tombstone' });
 });
@@ -173,8 +173,8 @@ test('combines archives, and names them in the report', async (t) => {
   rmSync(databasePath(dataDir));
   for (const tar of [tarOf(dataDir, 'member'), tarOf(join(dataDir, 'member'), 'wal')]) {
     const archive = fileOf(t, 'data.tar.gz', gzipSync(tar));
-    const { isComplete, revision, sources } = await plan(archive, gz);
-    assert.deepEqual([isComplete, revision], [true, 16]);
+    const { verdict, revision, sources } = await plan(archive, gz);
+    assert.deepEqual([verdict, revision], ['COMPLETE', 16]);
     assert.deepEqual(
       sources.map(({ path }, i) => path.startsWith([gz, archive][i]!)),
       [true, true],
@@ -190,8 +190,8 @@ test('reports an archive that is cut between two files or within one', async (t)
   for (const size of [tar.indexOf('member/wal/'), lastHeader, lastHeader + 600]) {
     const cut = tar.subarray(0, size);
     for (const path of [fileOf(t, 'data.tar', cut), fileOf(t, 'data.tar.gz', gzipSync(cut))]) {
-      const { isComplete, revision } = await plan(path);
-      assert.deepEqual({ size, isComplete, revision }, { size, isComplete: false, revision: 11 });
+      const { verdict, revision } = await plan(path);
+      assert.deepEqual({ size, verdict, revision }, { size, verdict: 'PARTIAL', revision: 11 });
     }
   }
 });
@@ -258,6 +258,6 @@ test('rejects an output inside an input directory, and accepts one beside it', a
       await assert.rejects(run, { code: 'usage', message: /is inside the input/ });
     }
   }
-  const { isComplete } = await recover([dataDir], { output: `${dataDir}.db`, walDir }, context);
-  assert.ok(isComplete);
+  const { verdict } = await recover([dataDir], { output: `${dataDir}.db`, walDir }, context);
+  assert.equal(verdict, 'COMPLETE');
 });

@@ -47,17 +47,19 @@ for (const version of isFull ? VERSIONS : (['3.6'] as const)) {
         const site = new Site(originals, join(folder, 'site'));
         t.after(() => rmSync(site.folder, { recursive: true }));
         const result = await rescue(disaster, site, await disaster.make(site));
-        const { isComplete, losses, affected } = result.report;
+        const { verdict, losses, affected } = result.report;
         const said = JSON.stringify([
           losses.map(({ message }) => message),
           affected.map(({ doubt }) => doubt),
         ]);
         assertTruthful(site.history, result);
         assertLostRevisions(site, result);
-        if (disaster.loss === 'none') assert.ok(isComplete, said);
+        if (disaster.loss === 'none') assert.notEqual(verdict, 'PARTIAL', said);
 
         const keys = await keysAfterRestore(site, result.path);
-        const expected = liveAt(disaster.loss === 'some' && !isComplete ? result.versions : site.history);
+        const expected = liveAt(
+          disaster.loss === 'some' && verdict === 'PARTIAL' ? result.versions : site.history,
+        );
         assert.deepEqual(keys, new Set([...expected.values()].map(identityOf)), said);
       });
     }

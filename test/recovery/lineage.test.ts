@@ -32,8 +32,8 @@ async function assertDoubted(pattern: RegExp, ...inputs: string[]): Promise<void
 }
 
 async function assertProven(...inputs: string[]): Promise<void> {
-  const { isComplete, losses, warnings } = await plan(...inputs);
-  assert.deepEqual({ isComplete, losses, warnings }, { isComplete: true, losses: [], warnings: [] });
+  const { verdict, losses, warnings } = await plan(...inputs);
+  assert.deepEqual({ verdict, losses, warnings }, { verdict: 'COMPLETE', losses: [], warnings: [] });
 }
 
 const writes = (value: string, count: number): Request[] =>
@@ -115,8 +115,8 @@ test('names an old backup whose history was compacted away', async (t) => {
   const backup = await backupOf(t, member);
   member.apply(...writes('b', 20), compact(30));
   await assertProven(await member.directory(), backup);
-  const { isComplete, warnings } = await plan(await member.directory({ firstIndex: 25 }), backup);
-  assert.ok(isComplete);
+  const { verdict, warnings } = await plan(await member.directory({ firstIndex: 25 }), backup);
+  assert.equal(verdict, 'COMPLETE');
   assert.deepEqual(warnings, [`not used, and not provably from the same history as the result: ${backup}`]);
 });
 

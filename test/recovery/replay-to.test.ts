@@ -44,9 +44,9 @@ async function assertRecovers(
   state: EtcdState,
 ): Promise<string> {
   const output = join(scratch(t), 'rescued.db');
-  const { isComplete, revision } = await recover(inputs, { until, output }, context);
+  const { verdict, revision } = await recover(inputs, { until, output }, context);
   const { hash, compactRevision } = await hashKV(output, { revision: 0 }, context);
-  assert.deepEqual({ ...state, isComplete, revision, compactRevision, hash }, { ...state, isComplete: true });
+  assert.deepEqual({ ...state, verdict, revision, compactRevision, hash }, { ...state, verdict: 'COMPLETE' });
   return output;
 }
 
@@ -119,8 +119,8 @@ test('goes back to the compacted revision, but not below it', async (t) => {
   // Entry N + 1 creates revision N. The WAL is purged, so the database is the only base.
   const inputs = [await member.directory({ firstIndex: 5 })];
   for (const until of [{ revision: 8 }, { index: 9 }]) {
-    const { revision, isComplete } = await recover(inputs, { until }, context);
-    assert.deepEqual({ revision, isComplete }, { revision: 8, isComplete: true });
+    const { revision, verdict } = await recover(inputs, { until }, context);
+    assert.deepEqual({ revision, verdict }, { revision: 8, verdict: 'COMPLETE' });
   }
   for (const until of [{ revision: 7 }, { index: 8 }])
     await assert.rejects(recover(inputs, { until }, context), { code: 'mvcc.compacted' });

@@ -72,3 +72,14 @@ export function showBytes(bytes: Uint8Array): string {
   }
   return `${JSON.stringify(Buffer.from(shown).toString('latin1'))}${rest}`;
 }
+
+/** Returns the index of the first item for which `isBefore` is false. It must be true for a prefix of the items. */
+export function partitionPoint<T>(items: ArrayLike<T>, isBefore: (item: T) => boolean): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -26,6 +26,6 @@ export function withCommas(count: number): string {
 }
 
 /** Returns a count with its noun: `1 write`, `1,202 writes`. */
-export function plural(count: number, noun: string): string {
-  return `${withCommas(count)} ${noun}${count === 1 ? '' : 's'}`;
+export function plural(count: number, noun: string, nouns = `${noun}s`): string {
+  return `${withCommas(count)} ${count === 1 ? noun : nouns}`;
 }

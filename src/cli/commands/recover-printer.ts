@@ -2,16 +2,16 @@
 import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { restoreCommand } from '../../check/advice.ts';
-import { describeBase } from '../../ops/recover-summary.ts';
-import { affectedJson, type AffectedGroup, type RecoverReport } from '../../ops/recover.ts';
-import { UNCERTAINTIES } from '../../state/losses.ts';
+import { describeBase, describeVerdict, lacksOnlyTail } from '../../ops/recover-summary.ts';
+import { affectedJson, type RecoverReport } from '../../ops/recover.ts';
+import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from '../print/maintenance.ts';
 import type { ReportEntry } from '../print/report.ts';
 
 /** Returns the text report. Its last line is the verdict and the next step. `lost` is the path of the full list. */
 export function recoverText(report: RecoverReport, lost: string | undefined): string {
-  const { paths, backup, replay, revision } = report;
+  const { paths, backup, replay, revision, losses, uncoveredCount } = report;
   let text = backup ? `recovered ${paths.join(', ')} as ${backup.path}\n` : `plan for ${paths.join(', ')}\n`;
   for (const warning of report.warnings) text += line('warning', warning);
   if (report.until !== undefined) text += line('until', report.until);
@@ -24,35 +24,43 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
     const how = by === 'page scan' ? ', found by the page scan' : '';
     text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
   }
-  for (const { message } of report.losses) text += line('LOSS', message);
+  if (uncoveredCount)
+    text += line(
+      'assumed',
+      `${plural(uncoveredCount, 'value')} that no checksum and no second copy cover ${uncoveredCount === 1 ? 'is' : 'are'} intact`,
+    );
+  for (const [i, { kind, message }] of losses.entries()) {
+    const isFirst = losses[i - 1]?.kind !== kind;
+    const isGroup = !isFirst || losses[i + 1]?.kind === kind;
+    if (isFirst) text += line('LOSS', isGroup ? `${LOSS_KINDS[kind]}:` : message);
+    if (isGroup) text += line('', `  ${message}`);
+  }
   for (const group of report.affected) text += groupLines(group, lost);
   if (backup) {
     text += line('backup', `revision ${revision}, ${humanizeBytes(backup.sizeBytes)}, verified in full`);
     text += line('SHA-256', Buffer.from(backup.sha256).toString('hex'));
   }
   text += line('took', `${(report.tookMs / 1000).toFixed(1)}s`);
-  return `${text}${verdictOf(report)} up to revision ${revision}; ${nextStep(report)}\n`;
+  return `${text}${describeVerdict(report)}; ${nextStep(report)}\n`;
 }
 
 function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {
   let text = line('KEYS', `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`);
   for (const { key, rangeEnd, revision, index } of examples) {
     const range = rangeEnd ? `${showBytes(key)} to ${showBytes(rangeEnd)}` : showBytes(key);
-    text += line('', `  ${range} (${index === undefined ? `revision ${revision}` : `entry ${index}`})`);
+    const place = index === undefined ? revision && ` (revision ${revision})` : ` (entry ${index})`;
+    text += line('', `  ${range}${place ?? ''}`);
   }
   const list = lost === undefined ? `${flagText('lost')} FILE lists all` : `all are listed in ${lost}`;
   return count > examples.length ? text + line('', `  and ${count - examples.length} more; ${list}`) : text;
 }
 
-function verdictOf({ isComplete, losses }: RecoverReport): string {
-  if (isComplete) return 'COMPLETE';
-  return losses.some(({ kind }) => kind === 'revisions') ? 'INCOMPLETE' : 'POSSIBLY INCOMPLETE';
-}
-
-function nextStep({ backup, isComplete, laterPaths }: RecoverReport): string {
+function nextStep(report: RecoverReport): string {
+  const { backup, verdict, laterPaths } = report;
+  if (lacksOnlyTail(report)) return `run it again with ${flagText('keep-tail')}`;
   if (backup) return `restore it: ${restoreCommand(backup.path, laterPaths)}`;
   const write = 'add -o rescued.db to write the backup';
-  return isComplete ? write : `other members or backups as inputs may fill the gaps; ${write}`;
+  return verdict === 'PARTIAL' ? `other members or backups as inputs may fill the gaps; ${write}` : write;
 }
 
 /** Returns the entry for `json`, `table` and `fields`. */
@@ -61,7 +69,9 @@ export function recoverEntry(report: RecoverReport): ReportEntry {
   const affectedCount = affected.reduce((sum, { count }) => sum + count, 0);
   return [
     { json: 'paths', field: 'Paths', value: report.paths },
-    { json: 'complete', field: 'Complete', column: 'complete', value: report.isComplete },
+    { json: 'verdict', field: 'Verdict', column: 'verdict', value: report.verdict },
+    { json: 'limits', value: report.limits },
+    { json: 'uncoveredValues', field: 'Uncovered values', value: report.uncoveredCount ?? null },
     { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
     { json: 'until', value: report.until ?? null },
     { json: 'base', value: { ...base, index: base.index ?? null } },
@@ -74,8 +84,9 @@ export function recoverEntry(report: RecoverReport): ReportEntry {
     },
     {
       json: 'losses',
-      value: losses.map(({ revisions, ...loss }) => ({
+      value: losses.map(({ revisions, entries, ...loss }) => ({
         ...loss,
+        entries: entries?.map((range) => ({ ...range })),
         revisions: revisions?.map((range) => ({ ...range })),
       })),
     },

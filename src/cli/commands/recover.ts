@@ -24,7 +24,7 @@ export const recover = defineCommand({
   name: 'recover',
   summary: 'Write a sound backup from damaged files, WALs and older backups',
   detail:
-    'Takes all that is left of one cluster, in any order: data directories, databases, backups and WAL directories. Without -o it prints the plan and writes no backup. The report names the revisions that are lost and the keys that may be old. Exits with 0 if nothing is lost, and with 3 otherwise. The inputs are not changed.',
+    'Takes all that is left of one cluster, in any order: data directories, databases, backups, folders of backups and WAL directories. Without -o it prints the plan and writes no backup. An audit decides the verdict. COMPLETE: no write was acknowledged after the result. CONSISTENT: the cluster had this state, but later writes may have existed. Both exit with 0. PARTIAL exits with 3, and the report lists what is lost or uncertain. The inputs are not changed.',
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -52,5 +52,5 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const report = await recoverInputs(operands, options, await call.context());
   if (formatOf(call) === 'simple') writeReport(recoverText(report, flags.lost));
   else print({ entries: [recoverEntry(report)] });
-  return report.isComplete ? 'good' : 'damage';
+  return report.verdict === 'PARTIAL' ? 'damage' : 'good';
 }

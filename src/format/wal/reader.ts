@@ -16,7 +16,7 @@ import { type WalSnapshot, walSnapshot as snapshotMessage } from '../proto/walpb
 import { quickEntry } from './entry.ts';
 import { FRAME_WORD_SIZE, RECORD_TYPE } from './layout.ts';
 import { gapError, parseSegmentName, type SegmentName, sequenceGap } from './name.ts';
-import { findFrame } from './resync.ts';
+import { endByContent, findFrame } from './resync.ts';
 import { isBrokenEnd, SegmentTally, tornEnd } from './segment-tally.ts';
 import { type SegmentEnd, SegmentReader, type WalRecord } from './segment.ts';
 
@@ -75,6 +75,12 @@ export interface SegmentSummary {
   end: SegmentEnd;
 }
 
+/** A frame that a search has found. It may lie inside a value, because any client can store bytes like a record. */
+export interface FoundFrame extends Position {
+  /** Whether the frames from here lead to a clean end of the segment, which those inside a value cannot. */
+  isTied: boolean;
+}
+
 interface LogOptions {
   /**
    * Snapshot to start from. Only later entries are delivered, and the WAL must contain a record of this snapshot. By
@@ -127,6 +133,8 @@ export class WalReader {
   /** All snapshot records with their positions, including uncommitted ones. See `validSnapshots`. */
   readonly snapshots: { snapshot: WalSnapshot; at: Position }[] = [];
   readonly summaries: SegmentSummary[] = [];
+  /** The frames that a search has found after damage. */
+  readonly searches: FoundFrame[] = [];
   /** Index range of the current entries; undefined if there are none. */
   firstIndex: number | undefined;
   lastIndex: number | undefined;
@@ -164,14 +172,30 @@ export class WalReader {
   *#segment(source: Source, crc: number, isLast: boolean): Generator<WalEvent, number> {
     const tally = new SegmentTally(source.size);
     let reader = new SegmentReader(source, { crc, window: this.window });
+    let found: FoundFrame | undefined;
     for (;;) {
       const before = reader.crc;
+      const { offset } = reader;
       const record = reader.next();
+      const isBroken = record ? record.fault !== undefined : isBrokenEnd(reader.end!);
+      const trueEnd =
+        isBroken && this.#options.readsPastTear ? endByContent(source, offset, before) : undefined;
+      if (trueEnd !== undefined) {
+        this.#damage('wal.record.length', 'the length of a record is damaged', { file: this.#path, offset });
+        tally.skippedBytes += trueEnd - offset;
+        reader = new SegmentReader(source, { offset: trueEnd, window: reader.window });
+        continue;
+      }
       if (!record) {
-        if (!isBrokenEnd(reader.end!)) break;
+        if (!isBroken) {
+          if (found) found.isTied = true;
+          break;
+        }
         this.#breakOff(tally, reader.end!, before, isLast);
         const at = this.#options.findings && findFrame(source, reader.offset + FRAME_WORD_SIZE);
         if (at === undefined) break;
+        found = { file: this.#path, offset: at, isTied: false };
+        this.searches.push(found);
         tally.skippedBytes += at - reader.offset;
         reader = new SegmentReader(source, { offset: at, window: reader.window });
         continue;

@@ -3,7 +3,10 @@
  * a position that holds two consecutive records with consistent CRCs, or one record that ends the segment.
  */
 import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { decodeFrame, FRAME_WORD_SIZE, RECORD_TYPE } from './layout.ts';
+import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { Cursor } from '../../bytes/memory/cursor.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { decodeFrame, FRAME_WORD_SIZE, RECORD_SIZE_MAX, RECORD_TYPE } from './layout.ts';
 import { SegmentReader } from './segment.ts';
 
 const CHUNK_SIZE = 1 << 20;
@@ -11,6 +14,8 @@ const CHUNK_SIZE = 1 << 20;
 const PROBE_SIZE = FRAME_WORD_SIZE + 3;
 /** Maximum number of candidate frames to test. It is enough for real damage and limits the work on a malicious file. */
 const ATTEMPTS_MAX = 1000;
+/** Size of the fields of a record before its data. */
+const RECORD_HEAD_SIZE_MAX = 16;
 const CANDIDATE_WINDOW = 4096;
 
 /** Returns the file offset of a frame at or after `from`, or undefined if there is none. */
@@ -47,4 +52,24 @@ function isFrame(source: Source, offset: number): boolean {
   const second = reader.next();
   if (second) return second.fault === undefined;
   return reader.end!.verdict === 'end' || reader.end!.verdict === 'preallocated';
+}
+
+/**
+ * Returns the end of the frame at `offset`, if only its length word is damaged. The record states its own length, and
+ * its CRC must continue the chain at `crc`. No search is then needed, which could stop inside a value.
+ */
+export function endByContent(source: Source, offset: number, crc: number): number | undefined {
+  const start = offset + FRAME_WORD_SIZE;
+  if (start >= source.size) return undefined;
+  try {
+    const head = new Cursor(readAt(source, start, Math.min(RECORD_HEAD_SIZE_MAX, source.size - start)));
+    const [typeTag, , crcTag, stored, dataTag, length] = Array.from({ length: 6 }, () => head.varintNumber());
+    const dataStart = start + head.at;
+    const isRecord = typeTag === 0x08 && crcTag === 0x10 && dataTag === 0x1a;
+    if (!isRecord || length! > Math.min(RECORD_SIZE_MAX, source.size - dataStart)) return undefined;
+    const isChained = crc32c(readAt(source, dataStart, length!), crc) === stored;
+    return isChained ? Math.min(source.size, Math.ceil((dataStart + length!) / 8) * 8) : undefined;
+  } catch (error) {
+    return ignoreDamage(error);
+  }
 }

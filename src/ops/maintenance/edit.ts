@@ -277,9 +277,9 @@ async function change(
   const changes = makeChanges(wanted, { applier, rows, ageSeconds });
 
   const { revision } = keys;
-  const earlier = originOf(schema, revisionBefore)?.changes ?? [];
+  const earlier = originOf(schema, revisionBefore);
   const origin = encodeOrigin(
-    { command: 'edit', changes: [...earlier, ...changes] },
+    { command: 'edit', changes: [...(earlier?.changes ?? []), ...changes], isLossy: earlier?.isLossy },
     { ...schema, revision },
   );
   rows.put('meta', Buffer.from(ORIGIN_KEY), origin);

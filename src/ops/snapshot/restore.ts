@@ -164,7 +164,9 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
     ...describePeers(members?.length ?? 0),
     ...report.warnings,
   ];
-  return { ...report, path: input.name, digest: 'recovered', notes, warnings };
+  // The notes and warnings already say what this recovery has done.
+  const { verdict, origin } = recovered.report;
+  return { ...report, path: input.name, digest: 'recovered', verdict, origin, notes, warnings };
 }
 
 async function restoreBackup(

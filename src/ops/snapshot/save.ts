@@ -2,7 +2,6 @@
  * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
-import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
@@ -12,16 +11,15 @@ import { openInput, type OpenedInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { describePeers } from '../../member/membership.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
-import { type Base, openBase } from '../../state/base.ts';
-import {
-  describeDisputed,
-  DISPUTED_REMEDY,
-  type MemberReplay,
-  replayMember,
-} from '../../state/member-replay.ts';
+import { type Audit, auditResult } from '../../recovery/audit/audit.ts';
+import { claimedSource } from '../../recovery/audit/case.ts';
+import { openBase } from '../../state/base.ts';
+import { groupByUncertainty } from '../../state/losses.ts';
+import { DISPUTED_REMEDY, type MemberReplay, replayMember } from '../../state/member-replay.ts';
 import { boltSource } from '../../store/rewrite.ts';
 import type { Version } from '../../store/versions.ts';
 import { OutputFile } from '../output-file.ts';
+import { describeLosses, describeVerdict, lacksOnlyTail } from '../recover-summary.ts';
 import { writeBackup, type WrittenBackup } from '../write-backup.ts';
 
 export interface SaveOptions {
@@ -41,7 +39,9 @@ export interface SaveOptions {
   acceptsLoss?: boolean | undefined;
 }
 
-export interface SaveReport extends MemberReplay, WrittenBackup {
+export interface SaveReport extends MemberReplay, WrittenBackup, Pick<Audit, 'verdict' | 'limits'> {
+  /** The verdict as a sentence. */
+  summary: string;
   path: string;
   output: string;
   tookMs: number;
@@ -49,7 +49,7 @@ export interface SaveReport extends MemberReplay, WrittenBackup {
 
 /**
  * Saves a backup. Returns after it is verified and committed. The directory is not changed. Throws `recover.loss` if
- * the backup may lack an acknowledged write, unless `acceptsLoss` is set.
+ * the verdict of the audit is PARTIAL, unless `acceptsLoss` is set.
  */
 export async function saveSnapshot(options: SaveOptions, context: Context): Promise<SaveReport> {
   using input = await openInput(options.dataDir, options, context);
@@ -72,8 +72,12 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   try {
     using base = await openBase(input.files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer });
     const { rows, replay } = await replayMember(base, { ...options, pacer });
-    if (!options.acceptsLoss) assertNoLoss(base, replay, dataDir);
     const { source } = base.database;
+    const { keepsTail, targetVersion } = options;
+    const claim = { rows, source: claimedSource(base.kind, source.name), keepsTail, targetVersion };
+    const audit = await auditResult(claim, [input], { pacer, disk: context.disk });
+    const judged = { ...audit, revision: replay.revision, affected: groupByUncertainty(audit.keys) };
+    if (audit.verdict === 'PARTIAL' && !options.acceptsLoss) throw lossError(judged, dataDir);
     // A BoltFile that reads a page for the second time reports a duplicate reference.
     const content = {
       open: () => boltSource(new BoltFile(source)),
@@ -86,27 +90,30 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       return backup;
     });
     const { members } = schemaOfView(rows, source.name);
-    const warnings = [
-      ...replay.warnings,
-      ...(replay.loss === undefined ? [] : [replay.loss]),
-      ...describePeers(members.length),
-    ];
-    return { ...replay, ...written, warnings, path: dataDir, output, tookMs: performance.now() - began };
+    const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(members.length)];
+    const { verdict, limits } = audit;
+    return {
+      ...replay,
+      ...written,
+      verdict,
+      limits,
+      summary: describeVerdict(judged),
+      warnings,
+      path: dataDir,
+      output,
+      tookMs: performance.now() - began,
+    };
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
   }
 }
 
-function assertNoLoss({ loss }: Base, replay: MemberReplay, dataDir: string): void {
-  const [{ skippedWriteCount }, disputed] = [replay, describeDisputed(replay)];
-  const refuse = (reason: string, hint: string): never => {
-    throw new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${reason}`, { hint });
-  };
-  if (loss !== undefined) refuse(loss, '--accept-loss saves what is left');
-  if (disputed) refuse(disputed, `${DISPUTED_REMEDY}, or pass --accept-loss`);
-  if (skippedWriteCount === 0) return;
-  refuse(
-    `its last ${plural(skippedWriteCount, 'write')} may not be committed`,
-    '--keep-tail applies the whole WAL; --accept-loss saves only what is known to be committed',
-  );
+function lossError(judged: Parameters<typeof describeLosses>[0], dataDir: string): RefusedError {
+  const [first, ...more] = describeLosses(judged);
+  const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
+  const isGuessed = judged.losses.some(({ kind }) => kind === 'entries');
+  const remedy = isGuessed ? `${DISPUTED_REMEDY}, or pass --accept-loss` : '--accept-loss saves what is left';
+  return new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${first}${rest}`, {
+    hint: lacksOnlyTail(judged) ? 'pass --keep-tail' : remedy,
+  });
 }

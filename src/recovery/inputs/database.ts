@@ -11,6 +11,7 @@ import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { assertUndamaged } from '../../state/base.ts';
+import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { RecordOrigin } from '../pages/found-record.ts';
@@ -43,12 +44,13 @@ export class InputDatabase {
   damage: ToolError | undefined;
   /** Offset to which a lost meta page was written, possibly into a value. It is set by {@link check}. */
   misplacedMeta: number | undefined;
-  /** Set if `edit` or `recover --until` wrote the file. */
+  /** Set if `edit` or `recover` wrote the file. */
   origin: Origin | undefined;
   /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
   isSuspect = false;
   #liveLeaves: TreeLeaves | undefined;
   #metas: Metas | undefined;
+  #lastPosition: Promise<LastPosition> | undefined;
   #isChecked = false;
 
   private constructor(path: string, member: OwnWal | undefined) {
@@ -105,9 +107,13 @@ export class InputDatabase {
     return this.live !== undefined && this.#metas!.slots.every(({ meta }) => meta !== undefined);
   }
 
-  /** Whether the root page of the last commit was unreadable, or may lie beyond the end of the file. */
-  get isRootLost(): boolean {
-    return this.#metas ? this.live === undefined : this.file.size % this.pageSize > TRAILER_SIZE;
+  /** Returns the highest revision and consistent index in any page. */
+  lastPosition(pacer: Pacer): Promise<LastPosition> {
+    return (this.#lastPosition ??= scanLastPosition({
+      source: this.lenient,
+      pageSize: this.pageSize,
+      pacer,
+    }));
   }
 
   /** Checks the live tree and the SHA-256, once. Returns whether the tree can be used as it is. */
@@ -125,6 +131,7 @@ export class InputDatabase {
     using digest =
       this.file.size === length + TRAILER_SIZE ? startSha256({ path: this.name, length }) : undefined;
     this.damage = await this.damageOf(this.lenient, pacer);
+    if (!digest) this.damage ??= await this.#findStaleEnd(pacer);
     if (this.damage || !digest) return;
     const computed = await digest.result.catch((error: unknown) => {
       if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
@@ -133,6 +140,15 @@ export class InputDatabase {
     this.digest = compareBytes(computed, readAt(this.lenient, length, TRAILER_SIZE)) === 0 ? 'good' : 'wrong';
     if (this.digest === 'wrong')
       this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
+  }
+
+  /** A member's WAL shows lost writes. Without one, only later records in other pages can. */
+  async #findStaleEnd(pacer: Pacer): Promise<ToolError | undefined> {
+    if (this.member?.wal || !this.live || !endsBeforeCompaction(this.lenient)) return undefined;
+    const isStale = (await this.lastPosition(pacer)).revision > this.live.revision;
+    return isStale
+      ? new CorruptError('agreement.lost-write', 'its records end before its compaction')
+      : undefined;
   }
 
   async #findMisplacedMeta(pacer: Pacer): Promise<void> {

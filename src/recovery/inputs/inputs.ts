@@ -1,46 +1,34 @@
 /** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
-import { isFile, isThere, listNames } from '../../bytes/disk/directory.ts';
-import { openFile } from '../../bytes/disk/source.ts';
+import type { Source } from '../../bytes/disk/source.ts';
 import { ascending } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
+import { type Finding, RefusedError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { parseSnapName } from '../../format/snap/file.ts';
-import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
-import { parseSegmentName } from '../../format/wal/name.ts';
-import { listSegments, type Segment } from '../../format/wal/reader.ts';
+import type { Segment } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { listMemberFiles } from '../../input/member-files.ts';
 import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
-import { describeV2Keys } from '../../member/v2-data.ts';
 import { scanWal } from '../../member/wal-reading.ts';
 import { changedWhileRead } from '../../store/database.ts';
-import type { Origin } from '../../store/schema/origin.ts';
-import type { Loss } from '../../state/losses.ts';
+import { type Origin, startsHistory } from '../../store/schema/origin.ts';
 import { differentHistories } from '../pages/record-set.ts';
 import { InputDatabase } from './database.ts';
 import type { InputWal } from './merged-wal.ts';
 import { compareWals } from '../../state/shared-history.ts';
 
-/** Bytes after the last record that must be readable to show that no record follows. */
-const END_PROBE_BYTES = 8192;
-const RECEIVED_DATABASE = /^[0-9a-f]{16}\.snap\.db$/;
-
 export class RecoveryInputs implements Disposable {
   readonly databases: InputDatabase[] = [];
   readonly wals: InputWal[] = [];
-  /** Highest index that the name of a raft snapshot shows to be committed. */
-  snapshotIndex = 0;
+  /** The derived backups that were set aside, because the other inputs are of the history that they left. */
+  readonly derived: InputDatabase[] = [];
   /** Damage that was found, for the operator. */
   readonly warnings: string[] = [];
-  /** Inputs that were set aside, v2 keys, and damage of archives, which may have hidden or changed any file. */
-  readonly losses: Loss[] = [];
   /** The member directories and database files, each with its newest revision if that is certain. */
   readonly #ends: Array<{ name: string; revision: number | undefined }> = [];
   readonly #fingerprints: Array<{ name: string; isUnchanged: () => boolean }> = [];
@@ -52,6 +40,7 @@ export class RecoveryInputs implements Disposable {
       // Ties are decided by name, so that the order of the arguments does not change the result.
       for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name)))
         await recoveryInputs.#add(input, pacer);
+      await recoveryInputs.#dropCopies(pacer);
       assertOneCluster(recoveryInputs.wals);
       assertOneLog(recoveryInputs.wals);
       recoveryInputs.#setAsideDerived();
@@ -66,7 +55,7 @@ export class RecoveryInputs implements Disposable {
   get sizeBytes(): number {
     const segments = this.wals.flatMap(({ wal }) => wal.reader.summaries);
     const sizes = [
-      ...this.databases.map(({ file }) => file.size),
+      ...[...this.databases, ...this.derived].map(({ file }) => file.size),
       ...segments.map(({ readBytes }) => readBytes),
     ];
     return sizes.reduce((sum, size) => sum + size, 0);
@@ -79,45 +68,49 @@ export class RecoveryInputs implements Disposable {
 
   /** Throws `backup.changing` if a file has changed since it was opened. */
   assertUnchanged(): void {
-    const changed = [...this.#fingerprints, ...this.databases].find((one) => !one.isUnchanged());
+    const changed = [...this.#fingerprints, ...this.databases, ...this.derived].find(
+      (one) => !one.isUnchanged(),
+    );
     if (changed) throw changedWhileRead({ source: changed });
   }
 
   [Symbol.dispose](): void {
-    for (const database of this.databases) database.close();
+    for (const database of [...this.databases, ...this.derived]) database.close();
   }
 
-  /**
-   * Drops each derived backup if another input may be of the history that it left. No entry or record of that history
-   * must be added to it.
-   */
+  /** Sets a derived backup aside if another input may be of the history that it left, which must not be added to it. */
   #setAsideDerived(): void {
-    const derived = this.databases.filter(({ origin, member }) => origin && !member?.wal?.wal.isRestored);
+    const derived = this.databases.filter(
+      ({ origin, member }) => startsHistory(origin) && !member?.wal?.wal.isRestored,
+    );
     const databases = this.databases.filter((one) => !derived.includes(one));
     for (const database of derived) {
-      const { name, origin } = database;
-      if (!hasOldHistory(origin!, { databases, wals: this.wals })) continue;
-      this.databases.splice(this.databases.indexOf(database), 1);
-      database.close();
-      const message = `${name} is not used: etcdkit ${origin!.command} started another history with it; restore it on its own`;
-      this.losses.push({ kind: 'history', message });
+      const isRivaled = database.origin!.command === 'recover' && derived.length > 1;
+      if (!isRivaled && !hasOldHistory(database.origin!, { databases, wals: this.wals })) continue;
+      this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
     }
     const [first, ...others] = derived.filter((one) => this.databases.includes(one));
     const other = others.find(({ origin }) => !isDeepStrictEqual(origin, first!.origin));
     if (other) throw differentHistories(first!.name, other.name);
   }
 
+  /** A copy of a file is no evidence for it. Of several copies, one that has a WAL is kept. */
+  async #dropCopies(pacer: Pacer): Promise<void> {
+    const kept: InputDatabase[] = [];
+    for (const database of this.databases.toSorted(
+      (a, b) => Number(!a.member?.wal) - Number(!b.member?.wal),
+    )) {
+      let isCopy = false;
+      for (const other of kept) isCopy ||= await hasSameBytes(other.lenient, database.lenient, pacer);
+      if (isCopy) this.databases.splice(this.databases.indexOf(database), 1)[0]!.close();
+      else kept.push(database);
+    }
+  }
+
   async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
     const { path, name } = input;
-    for (const { message } of input.damage.filter(countsAsDamage).slice(0, 1))
-      this.losses.push({
-        kind: 'values',
-        message: `${name} is damaged, so its files may be wrong: ${message}`,
-      });
-    const segment = isFile(path) ? parseSegmentName(basename(path)) : undefined;
-    if (segment)
-      return void (await this.#addWal(path, [{ ...segment, path, open: () => openFile(path) }], pacer));
-    if (isFile(path)) {
+    const { databases, segments, walDir, snapDir } = listMemberFiles(input);
+    if (input.isFile && segments.length === 0) {
       assertStopped(path);
       if (path.endsWith(join('member', 'snap', 'db')))
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
@@ -125,7 +118,18 @@ export class RecoveryInputs implements Disposable {
       this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });
       return void this.databases.push(file);
     }
-    const files = input.walFiles;
+    if (!input.isFile) this.#watch(input);
+    const wal = segments.length > 0 ? await this.#addWal(walDir, segments, pacer) : undefined;
+    if (snapDir === undefined) return;
+    this.#ends.push({ name, revision: undefined });
+    if (input.walFiles.database === undefined) this.warnings.push(`${name} has no database`);
+    const member = { wal, walDir };
+    for (const file of databases) this.databases.push(await InputDatabase.open(file, member, pacer));
+  }
+
+  /** Throws if etcd runs on the directory. Otherwise remembers its files, so that a later change is noticed. */
+  #watch(input: OpenedInput): void {
+    const { name, walFiles: files } = input;
     const { walDir, memberDir, database } = files;
     if (database !== undefined && input.isLocked()) throw runningMember(database);
     if (memberDir !== undefined && input.walDir !== undefined && this.databases.some(({ member }) => member))
@@ -134,22 +138,6 @@ export class RecoveryInputs implements Disposable {
       });
     const fingerprint = fingerprintOf(files);
     this.#fingerprints.push({ name, isUnchanged: () => fingerprintOf(files) === fingerprint });
-    const segments = isThere(walDir) ? listSegments(walDir).segments : [];
-    const wal = segments.length > 0 ? await this.#addWal(walDir, segments, pacer) : undefined;
-    if (memberDir === undefined) return;
-
-    this.#ends.push({ name, revision: undefined });
-    const member = { wal, walDir };
-    if (database === undefined) this.warnings.push(`${name} has no database`);
-    else this.databases.push(await InputDatabase.open(database, member, pacer));
-    const snapDir = join(memberDir, 'snap');
-    const v2 = wal && v2KeysOf({ name, snapDir, wal: wal.wal });
-    if (v2) this.losses.push({ kind: 'bucket', message: `${v2}; etcd --force-new-cluster keeps them` });
-    for (const file of listNames(snapDir)) {
-      this.snapshotIndex = Math.max(this.snapshotIndex, parseSnapName(file)?.index ?? 0);
-      if (RECEIVED_DATABASE.test(file))
-        this.databases.push(await InputDatabase.open(join(snapDir, file), member, pacer));
-    }
   }
 
   async #addWal(path: string, files: readonly Segment[], pacer: Pacer): Promise<InputWal> {
@@ -173,24 +161,10 @@ export class RecoveryInputs implements Disposable {
     const badCount = sectors.reduce((sum, { count }) => sum + count, 0);
     if (badCount > 0) this.warnings.push(`${path} has ${plural(badCount, 'unreadable sector')}`);
     const { end } = wal.reader;
-    const endLoss = endLossOf(wal, sectors.at(-1)!);
-    if (end?.verdict === 'torn' && endLoss === undefined)
-      this.warnings.push(
-        `the last write to ${end.file} is incomplete, as after a crash; it was never acknowledged`,
-      );
-    this.wals.push({ path, wal, endLoss });
+    if (end?.verdict === 'torn' && !wal.isEndDamaged)
+      this.warnings.push(`the last write to ${end.file} is incomplete, as after a crash`);
+    this.wals.push({ path, wal });
     return this.wals.at(-1)!;
-  }
-}
-
-function v2KeysOf(member: Parameters<typeof describeV2Keys>[0]): string | undefined {
-  try {
-    return describeV2Keys(member, { warn() {} });
-  } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
-    // Without a readable raft snapshot, only the WAL can show them.
-    const [first] = member.wal.cluster.v2Writes;
-    return first && `${member.name} may have keys of the v2 API (${first.request})`;
   }
 }
 
@@ -215,15 +189,6 @@ function hasOldHistory(
   return hasOldWal || hasOldDatabase;
 }
 
-/** Returns the reason why entries may be missing at the end. A crash leaves zeros in a preallocated segment. */
-function endLossOf({ reader, isEndDamaged }: EffectiveWal, sectors: BadSectors): string | undefined {
-  const { end, sizeBytes } = reader.summaries.at(-1)!;
-  if (isEndDamaged) return 'is damaged after its last entry';
-  if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
-  if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
-  return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
-}
-
 function assertOneCluster(wals: readonly InputWal[]): void {
   const named = wals.flatMap(({ path, wal }) =>
     wal.reader.metadata ? { path, ...wal.reader.metadata } : [],
@@ -241,4 +206,18 @@ function assertOneLog(wals: readonly InputWal[]): void {
     const other = wals.slice(i + 1).find((one) => compareWals(wal, one.wal) === 'different');
     if (other) throw differentHistories(path, other.path);
   }
+}
+
+const COMPARED_SIZE = 64 << 10;
+
+async function hasSameBytes(a: Source, b: Source, pacer: Pacer): Promise<boolean> {
+  if (a.size !== b.size) return false;
+  const buffers = [Buffer.alloc(COMPARED_SIZE), Buffer.alloc(COMPARED_SIZE)] as const;
+  for (let offset = 0; offset < a.size; offset += COMPARED_SIZE) {
+    for (const [i, source] of [a, b].entries())
+      source.readInto(offset, buffers[i]!.subarray(0, a.size - offset));
+    if (!buffers[0].equals(buffers[1])) return false;
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return true;
 }

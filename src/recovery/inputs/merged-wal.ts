@@ -1,12 +1,15 @@
 /** Combines the intact entries of the WALs of one cluster, and decides which of them are committed. */
-import type { EffectiveWal, EntrySpan, WalEntry } from '../../member/effective-wal.ts';
+import {
+  type EffectiveWal,
+  type EntrySpan,
+  isCertainSpan,
+  type WalEntry,
+} from '../../member/effective-wal.ts';
 
 /** The WAL of one member. */
 export interface InputWal {
   path: string;
   wal: EffectiveWal;
-  /** The reason why entries may be missing at the end. */
-  endLoss: string | undefined;
 }
 
 /** The last entry that a state has applied. etcd 3.4 does not store its term. */
@@ -29,12 +32,16 @@ interface InputSpan extends EntrySpan {
 export class MergedWal {
   /** Index of the last entry of the longest WAL, or 0. */
   readonly lastIndex: number;
+  /** Entries that a search has found, and that may be bytes of a value. They are never applied. */
+  readonly uncertain: readonly EntrySpan[];
   /** Spans, with the longest WAL first. As in raft, a later term counts more than a higher index. */
   readonly #spans: InputSpan[];
 
   /** `applied` holds the positions of the databases. An entry that a database has applied is committed. */
   constructor(wals: readonly InputWal[], applied: readonly AppliedPoint[]) {
-    const spans = wals.flatMap(({ wal }) => wal.spans().map((span) => ({ ...span, owner: wal })));
+    const all = wals.flatMap(({ wal }) => wal.spans().map((span) => ({ ...span, owner: wal })));
+    const spans = all.filter(isCertainSpan);
+    this.uncertain = all.filter((span) => !isCertainSpan(span));
     for (const span of spans) {
       for (const { index, term } of applied)
         if (term !== undefined && span.termAt(index) === term) span.commit = Math.max(span.commit, index);
@@ -86,6 +93,13 @@ export class MergedWal {
     for (let next = this.#next(at, rule); next; next = this.#next(at, rule))
       at = { index: next.upTo, term: next.span.termAt(next.upTo) };
     return at.index;
+  }
+
+  /** Returns the last entry that is committed by the rule, whether or not a gap precedes it. */
+  lastCommitted(rule: TailRule): number {
+    const limitOf = (span: InputSpan): number =>
+      rule.keepsTail ? span.lastIndex : this.#lastAgreed(span, span.firstIndex - 1, rule.voters());
+    return Math.max(0, ...this.#spans.map((span) => (limitOf(span) < span.firstIndex ? 0 : limitOf(span))));
   }
 
   /** Returns whether a WAL continues a state without a gap. */

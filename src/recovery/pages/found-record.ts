@@ -2,7 +2,7 @@
 import type { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import { READ_UNIT } from '../../bytes/disk/bad-sectors.ts';
 import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes, partitionPoint } from '../../bytes/memory/order.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
@@ -82,17 +82,6 @@ export function readRecord({ bytes, origin, offset, size }: FoundRecord): Uint8A
 /** Like `readRecord`, but reads no file. The user value may be left out. */
 export function readHead({ bytes, origin, headAddress, headSize }: FoundRecord): Uint8Array {
   return bytes ?? origin.heads!.view(headAddress, headSize);
-}
-
-/** Returns the index of the first item for which `isBefore` is false. It must be true for a prefix of the items. */
-export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 const WINDOW_SIZE = 256 << 10;

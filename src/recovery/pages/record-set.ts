@@ -3,10 +3,11 @@
  * so any intact copy of a revision is as good as the original.
  */
 import type { Source } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes, partitionPoint } from '../../bytes/memory/order.ts';
+import { recoverCommand } from '../../check/advice.ts';
 import { RefusedError } from '../../errors.ts';
 import { includesRevision, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
-import { comparePositions, type FoundRecord, partitionPoint, readRecord } from './found-record.ts';
+import { comparePositions, type FoundRecord, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
 import type { TreeLeaves } from './tree-leaves.ts';
 import type { StateTree } from './tree.ts';
@@ -139,7 +140,7 @@ export class RecordSet {
 /** Returns the error for two databases that do not come from one cluster. */
 export function differentHistories(a: string, b: string): RefusedError {
   return new RefusedError('agreement.cluster', `${a} and ${b} hold different histories`, {
-    hint: 'pass the files of one cluster only; etcdkit compare shows where they diverge',
+    hint: `recover each with its own files: ${[a, b].map((path) => recoverCommand(dataDirOf(path), undefined)).join(', or ')}`,
   });
 }
 
@@ -150,3 +151,5 @@ function rankOf({ origin, doubt }: FoundRecord): number {
   if (origin.digest === 'wrong') return origin.by === 'tree' ? RANK.alteredTree : RANK.alteredScan;
   return origin.by === 'tree' ? RANK.tree : RANK.scan;
 }
+
+const dataDirOf = (path: string): string => path.replace(/\/member\/(?:snap\/[^/]+|wal)$/, '');

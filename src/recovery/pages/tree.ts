@@ -87,10 +87,27 @@ function lastRecordOf(source: Source): { revision: number; isOpenEnded: boolean 
   return { revision: 0, isOpenEnded };
 }
 
-/** Marks the live tree of a damaged file as stale if the previous commit has newer records. */
-export function withStaleMark(live: StateTree, older: StateTree | undefined): StateTree {
-  if (!older || live.isOpenEnded || older.revision <= live.revision) return live;
-  return { ...live, isStale: true, isOpenEnded: true, revision: Math.max(live.compactRevision, 1) };
+/**
+ * Marks the live tree of a damaged file that may lead to the pages of an older commit. `lacksWrites` is set if the tree
+ * is known to end too early. Its last leaf is then stale, or a page above it.
+ */
+export function withStaleMark(
+  live: StateTree,
+  older: StateTree | undefined,
+  lacksWrites: boolean,
+): StateTree {
+  if (live.isOpenEnded) return live;
+  const isStale = (older?.revision ?? 0) > live.revision || (lacksWrites && !hasOwnRoot(live));
+  if (isStale) return { ...live, isStale, isOpenEnded: true, revision: Math.max(live.compactRevision, 1) };
+  return lacksWrites ? { ...live, isOpenEnded: true } : live;
+}
+
+/** Returns whether bucket `key` looks like a whole tree: it has several leaves, and reaches its compaction. */
+function hasOwnRoot({ source, compactRevision }: StateTree): boolean {
+  const bolt = new BoltFile(source, { report: () => {} });
+  const leaves = bolt.leaves(bolt.bucket('key')!, {});
+  const hasLeaves = leaves.next() !== undefined && leaves.next() !== undefined;
+  return hasLeaves && lastRecordOf(source).revision >= compactRevision;
 }
 
 /** Orders trees from the newest. A tree whose end is lost may be newer than its last readable record shows. */

@@ -2,11 +2,12 @@
  * Turns salvaged records into a history that etcd accepts. A history with a gap would mislead watchers, so it is
  * compacted at the last revision that a loss affects. The newest record of every key is kept.
  */
+import { partitionPoint } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
-import { type FoundRecord, readHead, partitionPoint } from '../pages/found-record.ts';
+import { type FoundRecord, readHead } from '../pages/found-record.ts';
 import type { RecordSet } from '../pages/record-set.ts';
 import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
 

@@ -208,9 +208,10 @@ async function treesOf(
   { live, older, isRootCertain, damage }: InputDatabase,
   scan: () => Promise<StateTree[]>,
 ): Promise<{ trees: StateTree[]; by: RecordOrigin['by'] }> {
-  const reachable = [live && damage ? withStaleMark(live, older) : live, older].filter(
-    (tree) => tree !== undefined,
-  );
+  const reachable = [
+    live && damage ? withStaleMark(live, older, damage.code === 'agreement.lost-write') : live,
+    older,
+  ].filter((tree) => tree !== undefined);
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
   const scanned = await scan();
   const isNewer = !isRootCertain && (scanned[0]?.index ?? -1) > (reachable[0]?.index ?? -1);
@@ -293,7 +294,11 @@ async function fillFromWal(
   }
   set.add(added);
   const isClosed = isOpenEnded && historyEnd.index !== undefined && reached?.index === historyEnd.index;
-  return { confirmed, historyEnd: isClosed ? { ...reached!, isOpenEnded: false } : historyEnd };
+  if (isClosed) return { confirmed, historyEnd: { ...reached!, isOpenEnded: false } };
+  // The entries after the last record were applied, but their records are lost. They must be applied again.
+  const last = isOpenEnded ? anchors.at(-1) : undefined;
+  const isResumed = last && wal.reach({ ...last, term: undefined }) - last.index >= revision - last.revision;
+  return { confirmed, historyEnd: isResumed ? { ...last, isOpenEnded: false } : historyEnd };
 }
 
 /** Moves the end back to the last anchor if its index is unknown or wrong, so that the WAL can continue from there. */

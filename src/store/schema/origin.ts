@@ -17,6 +17,8 @@ export interface Origin {
   command: string;
   /** One sentence for each change. */
   changes: string[];
+  /** Set if data is lost or uncertain. */
+  isLossy?: true;
   consistentIndex: number;
   revision: number;
   /** Member ids in hex, sorted. */
@@ -36,13 +38,14 @@ const idsOf = ({ members }: Identity): string[] => members.map(({ id }) => forma
 
 /** Returns the record for a backup in the given state. */
 export function encodeOrigin(
-  { command, changes }: Pick<Origin, 'command' | 'changes'>,
+  { command, changes, isLossy }: Pick<Origin, 'command' | 'changes'> & { isLossy?: boolean | undefined },
   state: Identity & { revision: number },
 ): Uint8Array {
   const rest = changes.length - CHANGES_MAX;
   const origin: Origin = {
     command,
     changes: rest > 0 ? [...changes.slice(0, CHANGES_MAX), `made ${plural(rest, 'more change')}`] : changes,
+    ...(isLossy && { isLossy }),
     consistentIndex: state.consistentIndex ?? 0,
     revision: state.revision,
     members: idsOf(state),
@@ -78,6 +81,11 @@ export function originOf(
   if (!origin || origin.consistentIndex !== (schema.consistentIndex ?? 0)) return undefined;
   if (revision !== undefined && Math.max(revision, 1) !== origin.revision) return undefined;
   return origin.members.join() === idsOf(schema).join() ? origin : undefined;
+}
+
+/** Returns whether the backup differs from the state at its consistent index, so that no WAL continues it. */
+export function startsHistory(origin: Origin | undefined): boolean {
+  return origin !== undefined && (origin.command !== 'recover' || origin.changes.length > 0);
 }
 
 /** Returns the record as lines for the operator. */

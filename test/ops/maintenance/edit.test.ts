@@ -236,7 +236,7 @@ describe('edit of a data directory', () => {
     await assert.rejects(edit({ file }, { disarm: true }), { code: 'recover.loss' });
     const options = { changes: { disarm: true }, isDryRun: true, acceptsLoss: true };
     assert.match((await editDatabase(file, options, plainContext())).notes.join(), /earlier patch releases/);
-    assert.equal((await recover([file], {}, plainContext())).isComplete, false);
+    assert.equal((await recover([file], {}, plainContext())).verdict, 'PARTIAL');
   });
 
   test('drops the row of a member that raft does not have', async (t) => {

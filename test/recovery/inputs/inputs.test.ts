@@ -131,5 +131,5 @@ test('does not choose between the backups of two clusters without a loss', async
     paths.push(join(scratch(t), 'backup.db'));
     writeFileSync(paths.at(-1)!, sealed(await member.commit()));
   }
-  assert.equal((await plan(...paths)).isComplete, false);
+  assert.equal((await plan(...paths)).verdict, 'PARTIAL');
 });

@@ -109,6 +109,7 @@ export function restoreJson(report: RestoreReport): ReportValue {
     records: report.recordCount ?? null,
     hash: report.hash ?? null,
     digest: report.digest,
+    verdict: report.verdict,
     layout: report.layout,
     trimmedMembers: report.trimmedMembers.map(({ id, name }) => ({ id: formatId(id), name })),
     trimmedRemoved: report.trimmedRemovedCount,

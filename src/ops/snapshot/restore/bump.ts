@@ -113,7 +113,7 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   const { recoverOpened } = await import('../../recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
   // An undamaged database shows every bump. The margin covers the entries that its WAL has lost.
-  const isCertain = plan !== undefined && (plan.isComplete || plan.base.kind === 'database');
+  const isCertain = plan !== undefined && (plan.verdict !== 'PARTIAL' || plan.base.kind === 'database');
   return { path, revision: plan?.revision ?? 1, isLowerBound: !isCertain };
 }
 

@@ -10,7 +10,7 @@ import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import { assertOutside } from '../../output-path.ts';
-import { describeLosses } from '../../recover-summary.ts';
+import { describeLosses, lacksOnlyTail } from '../../recover-summary.ts';
 import type { RecoverReport } from '../../recover.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
@@ -54,7 +54,7 @@ export async function recoverTemporaryBackup(
     if (!acceptsLoss && input.isDirectory) input.assertSound();
     const { recoverOpened } = await import('../../recover.ts');
     const report = await recoverOpened([input], { ...options, output }, context, (plan) => {
-      if (!plan.isComplete && !acceptsLoss) throw lossError(plan, input, walDir);
+      if (plan.verdict === 'PARTIAL' && !acceptsLoss) throw lossError(plan, input, walDir);
     });
     return { report, output, [Symbol.dispose]: remove };
   } catch (error) {
@@ -82,14 +82,14 @@ export function afterFailedRecovery(damage: unknown, failure: unknown): unknown 
 }
 
 function lossError(plan: RecoverReport, input: OpenedInput, walDir: string | undefined): RefusedError {
-  const [first, ...more] = describeLosses(plan);
+  const [first, ...more] = describeLosses(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
   const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
     : `${recoverCommand(input.name, walDir)} shows all losses`;
   return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${first}${rest}`, {
-    hint: `${remedy}; --accept-loss restores what is left`,
+    hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : `${remedy}; --accept-loss restores what is left`,
   });
 }
 

@@ -1,5 +1,6 @@
 /** The report of a restore or of its dry run. */
 import { ALARM_NAMES, type AlarmMember } from '../../../format/proto/rpcpb.ts';
+import type { RecoveryVerdict } from '../../../recovery/audit/audit.ts';
 import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../../store/versions.ts';
@@ -48,6 +49,8 @@ export interface RestoreReport {
   hash: number | undefined;
   /** Outcome of the SHA-256 check, or `recovered` if the input was first recovered into a new backup. */
   digest: 'good' | 'skipped' | 'absent' | 'recovered';
+  /** The verdict of the recovery, if the input needed one. */
+  verdict?: RecoveryVerdict;
   layout: PageLayout;
   /** Alarms that stay active in the new cluster. */
   alarms: AlarmMember[];

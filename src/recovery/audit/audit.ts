@@ -1,0 +1,151 @@
+/**
+ * Decides what a recovery may claim. The verdict is PARTIAL unless every step of the proof succeeds. This folder reads the
+ * inputs itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
+ * `../README.md` explains the proof.
+ */
+import { ToolError } from '../../errors.ts';
+import { OpenedInput } from '../../input/input.ts';
+import { EffectiveWal, type WalEntry } from '../../member/effective-wal.ts';
+import { describeV2Keys } from '../../member/v2-data.ts';
+import type { Loss } from '../../state/losses.ts';
+import { resolveUntil, type Until } from '../../state/until.ts';
+import { type AuditCase, placeState, type RecoveryClaim } from './case.ts';
+import { auditDatabases } from './databases.ts';
+import { auditEnd } from './end.ts';
+import { isFromStart, type ProvenSource, proveSource } from './source.ts';
+import { auditValues } from './values.ts';
+import { Witnesses } from './witnesses.ts';
+
+/**
+ * - `COMPLETE`: the cluster had this state, and acknowledged no write after it. With `--until`: the state at that point.
+ * - `CONSISTENT`: the cluster had this state, and no input suggests a later one.
+ * - `PARTIAL`: something is lost, guessed or unexplained.
+ */
+export type RecoveryVerdict = 'COMPLETE' | 'CONSISTENT' | 'PARTIAL';
+
+export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits'> {
+  verdict: RecoveryVerdict;
+  /** Number of live values that no checksum and no second copy cover. Undefined if the result has no proven source. */
+  uncoveredCount: number | undefined;
+  /** Whether the result is the state after a committed entry, so that a WAL can continue it. */
+  isExact: boolean;
+}
+
+const NO_SOURCE: Loss = {
+  kind: 'unproven',
+  message: 'the result is built from pieces, which no undamaged input confirms',
+};
+
+/**
+ * Audits a result against its inputs. `unreadable` has a sentence for each input that could not be opened. Damage is part
+ * of the verdict, and is never thrown.
+ */
+export async function auditResult(
+  claim: RecoveryClaim,
+  inputs: readonly OpenedInput[],
+  context: Pick<AuditCase, 'pacer' | 'disk'> & { unreadable?: readonly string[] },
+): Promise<Audit> {
+  const { unreadable = [], pacer, disk } = context;
+  // One damaged file cannot confirm or contradict what was salvaged from it, and needs no second pass.
+  if (!claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0)
+    return {
+      verdict: 'PARTIAL',
+      losses: [NO_SOURCE],
+      keys: [],
+      limits: [],
+      uncoveredCount: undefined,
+      isExact: false,
+    };
+  using witnesses = await Witnesses.read(inputs, pacer);
+  witnesses.unreadable.push(...unreadable);
+  const { source: _, ...audit } = await auditClaim(claim, { witnesses, pacer, disk });
+  return audit;
+}
+
+type Setting = Pick<AuditCase, 'witnesses' | 'pacer' | 'disk'>;
+
+async function auditClaim(
+  claim: RecoveryClaim,
+  setting: Setting,
+): Promise<Audit & { source: ProvenSource | undefined }> {
+  const result = placeState(claim.rows, 'the result');
+  const audit: AuditCase = {
+    ...setting,
+    claim,
+    result,
+    ownWals: new Set(),
+    losses: [],
+    keys: [],
+    limits: [],
+  };
+  const source = claim.source && (await proveSource(audit));
+  const isExact = source !== undefined && audit.limits.length === 0 && result.revision >= source.revision;
+  const confirmedRevision = await auditDatabases(audit, source);
+  const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
+  auditEnd(audit, source !== undefined);
+  auditV2Keys(audit);
+  if (source && claim.until) await auditGoal(claim.until, audit, setting);
+  const { losses, keys, limits } = audit;
+  if (!claim.source) losses.push(NO_SOURCE);
+  const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
+  const verdict = !isProven ? 'PARTIAL' : limits.length > 0 ? 'CONSISTENT' : 'COMPLETE';
+  return { verdict, losses, keys, limits, uncoveredCount, isExact: isExact && isProven, source };
+}
+
+function auditV2Keys({ witnesses, losses }: AuditCase): void {
+  for (const { name, wal, member } of witnesses.wals) {
+    const message = findV2Keys({ name: member?.name ?? name, snapDir: member?.snapDir, wal });
+    if (message) losses.push({ kind: 'bucket', message: `${message}; etcd --force-new-cluster keeps them` });
+  }
+}
+
+function findV2Keys({
+  name,
+  snapDir,
+  wal,
+}: {
+  name: string;
+  snapDir: string | undefined;
+  wal: EffectiveWal;
+}): string | undefined {
+  try {
+    if (snapDir !== undefined) return describeV2Keys({ name, snapDir, wal }, { warn() {} });
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+  }
+  // Without a readable raft snapshot, only the WAL can show them.
+  const { firstCustom } = wal.cluster;
+  return firstCustom && `${name} may have keys of the v2 API (${firstCustom})`;
+}
+
+/** Records a loss unless the result is at the point that `until` names. */
+async function auditGoal(until: Until, audit: AuditCase, setting: Setting): Promise<void> {
+  const { claim, result, losses, pacer } = audit;
+  const missed = (message: string): void => void losses.push({ kind: 'later-writes', message });
+  if ('index' in until && until.index === result.index) return;
+  const searched = 'revision' in until ? undefined : claim.searched;
+  const history = searched ? placeState(searched.rows, 'the history') : result;
+  const entries = (): Iterable<WalEntry> =>
+    [...audit.ownWals]
+      .flatMap(({ wal }) => wal.spans())
+      .sort((a, b) => a.firstIndex - b.firstIndex)[0]
+      ?.entries({ after: 0, upTo: history.index }) ?? [];
+  const isStart = [...audit.ownWals].some(({ wal }) => isFromStart(wal));
+  const point = await resolveUntil(until, { ...history, entries, isFromStart: isStart, pacer }).catch(
+    (error: unknown) => {
+      if (error instanceof ToolError && error.code === 'recover.until') return undefined;
+      throw error;
+    },
+  );
+  if (point?.revision !== result.revision)
+    return missed(`revision ${result.revision} is not provably the point that --until names`);
+  // A later deletion of the key, or a later write before that time, would move the point.
+  const needsEnd = 'deletedKey' in until || ('timeMs' in until && point.revision === history.revision);
+  if (!needsEnd) return;
+  const whole = await auditClaim({ ...claim, ...searched, until: undefined, keepsHistory: true }, setting);
+  const [reason] = whole.losses.filter(({ kind }) => kind !== 'uncommitted' || 'timeMs' in until);
+  if (reason || !whole.source)
+    missed(`the point may be later, because the history has holes${reason ? `: ${reason.message}` : ''}`);
+  else if (point.revision < whole.source.compactRevision)
+    missed('the point may be earlier, because a compaction has removed the history before it');
+}

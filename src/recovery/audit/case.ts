@@ -1,0 +1,96 @@
+/** The subject of an audit, and the record of what it has failed to prove. */
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { checkAgreement } from '../../check/agreement.ts';
+import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
+import { isCertainSpan } from '../../member/effective-wal.ts';
+import { schemaOfView } from '../../member/schema-reader.ts';
+import type { BaseKind } from '../../state/base.ts';
+import type { AffectedKey, Loss } from '../../state/losses.ts';
+import type { Until } from '../../state/until.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { EMPTY_STORE_REVISION, findNewestRevision } from '../../store/mvcc/newest-revision.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+import type { Version } from '../../store/versions.ts';
+import { type WalWitness, Witnesses } from './witnesses.ts';
+
+/** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
+export interface RecoveryClaim {
+  rows: BackendView;
+  /** The state that the WAL was applied to. Undefined for a result that was put together from pieces. */
+  source: { kind: 'live' | 'older'; path: string } | { kind: 'empty' } | undefined;
+  until?: Until | undefined;
+  /** The history in which a deletion or a time was found. It keeps the records that a compaction would delete. */
+  searched?: Pick<RecoveryClaim, 'rows' | 'source'> | undefined;
+  keepsHistory?: boolean | undefined;
+  /** Whether the operator accepts entries that are not known to be committed. */
+  keepsTail?: boolean | undefined;
+  /** The etcd version whose rules apply the WAL. Defaults to the version of the data. */
+  targetVersion?: Version | undefined;
+}
+
+/** A state, with its position as its own rows show it. */
+export interface PlacedState {
+  rows: BackendView;
+  schema: SchemaState;
+  revision: number;
+  /** Revision of the last compaction, or −1. */
+  compactRevision: number;
+  index: number;
+  term: number | undefined;
+}
+
+export interface AuditCase {
+  claim: RecoveryClaim;
+  result: PlacedState;
+  witnesses: Witnesses;
+  /** The WALs that are proven to be of the result's history. */
+  ownWals: Set<WalWitness>;
+  /** Each loss makes the verdict PARTIAL. */
+  losses: Loss[];
+  keys: AffectedKey[];
+  /** Reasons why later writes may have existed. Each makes the verdict CONSISTENT at best. */
+  limits: string[];
+  pacer: Pacer;
+  disk: Disk;
+}
+
+/** Reads the position of a state. `name` is used in messages. */
+export function placeState(rows: BackendView, name: string): PlacedState {
+  const schema = schemaOfView(rows, name, () => {});
+  const { compactRevision } = new MvccStore(new Overlay(rows));
+  const revision = findNewestRevision(rows, Math.max(EMPTY_STORE_REVISION, compactRevision));
+  return { rows, schema, revision, compactRevision, index: schema.consistentIndex ?? 0, term: schema.term };
+}
+
+/** Returns the first contradiction between a state and a WAL that holds its last entry. */
+export async function findContradiction(
+  { rows, schema, index, term }: PlacedState,
+  { wal, name }: WalWitness,
+  pacer: Pacer,
+): Promise<Finding | undefined> {
+  const walTerm = wal.termAt(index);
+  const last = wal.spans().at(-1);
+  if (walTerm === undefined || !isCertainSpan(last!)) return undefined;
+  if (walTerm !== (term ?? walTerm) && index > wal.lastForcedIndex) return undefined;
+  let first: Finding | undefined;
+  const sink = (finding: Finding): void => {
+    if (affectedBy(finding) === 'base') first ??= finding;
+  };
+  await checkAgreement({ file: name, rows, schema, wal, sink, pacer }).catch(ignoreDamage);
+  return first;
+}
+
+/** Formats a range of entries for a message. */
+export function describeEntries(first: number, last: number): string {
+  return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
+}
+
+/** Returns where the audit finds a base of this kind. */
+export function claimedSource(kind: BaseKind | 'backup', path: string): RecoveryClaim['source'] {
+  return kind === 'empty database'
+    ? { kind: 'empty' }
+    : { kind: kind === 'older meta page' ? 'older' : 'live', path };
+}

@@ -1,0 +1,127 @@
+/** Places every database before or after the result, and requires that it agrees with the result or is explained. */
+import { isDeepStrictEqual } from 'node:util';
+import { fromLatin1 } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import type { Loss } from '../../state/losses.ts';
+import { lastWritesOf, leadsTo, shareMember } from '../../state/shared-history.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
+import { isFromStart, type ProvenSource } from './source.ts';
+import { ACCESS_BUCKETS, findConflictingKeys, findDifferentRow } from './states.ts';
+import type { DatabaseWitness } from './witnesses.ts';
+
+/** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */
+export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
+  let confirmedRevision = 0;
+  for (const database of audit.witnesses.databases) {
+    const { name, origin, damage } = database;
+    const isSource = name === source?.witness?.name;
+    const isCompared =
+      source !== undefined && !isSource && damage === undefined && origin?.command !== 'recover';
+    const loss = isSource && damage === undefined ? undefined : placeDatabase(database, audit, isSource);
+    if (loss) audit.losses.push(loss);
+    else if (isCompared && (await agrees(database, audit, source)) && !isCopy(database, source.witness))
+      confirmedRevision = Math.max(confirmedRevision, database.revision);
+  }
+  return confirmedRevision;
+}
+
+function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
+  return source.size === other?.source.size && isDeepStrictEqual(metas?.live, other.metas?.live);
+}
+
+/** Returns a loss if the database is later than the result, or of a history that the result does not descend from. */
+function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: boolean): Loss | undefined {
+  const { name, schema, origin, damage, revision, index } = database;
+  const { result, claim } = audit;
+  const isOtherCluster = schema !== undefined && !shareMember(schema, result.schema);
+  if (origin && origin.command !== 'recover' && !isOtherCluster && !isSource && !isRestored(audit))
+    return {
+      kind: 'history',
+      message: `${name} is not used: etcdkit ${origin.command} started another history with it; restore it on its own`,
+    };
+  // A restore numbers the entries anew, so the order by entry can differ from the order by revision.
+  const isRenumbered =
+    damage === undefined && (index - result.index) * (revision - result.revision) < 0 && !origin;
+  const isOtherHistory =
+    isOtherCluster || isRenumbered || (looksRestored(database) && isNeverRestored(audit) && !origin);
+  if (isOtherHistory) {
+    const isAncestor = revision <= result.revision && mayDescend(audit, database);
+    if (isAncestor || (claim.until && !isOtherCluster && revision > result.revision)) return undefined;
+    return { kind: 'history', message: `${name} is of another history, and may hold later writes` };
+  }
+  // The revision of a partial recovery is raised. An undamaged file at the same revision is compared instead.
+  const isLater =
+    origin?.command === 'recover'
+      ? index > result.index
+      : revision > result.revision || (damage !== undefined && index > result.index);
+  if (!isLater || claim.until) return undefined;
+  const position = revision > result.revision ? `revision ${revision}` : `entry ${index}`;
+  return {
+    kind: 'later-writes',
+    message: `writes after revision ${result.revision} are missing: ${name} reaches ${position}`,
+  };
+}
+
+/** Returns whether a state has more revisions than entries, which only a restore causes. */
+const looksRestored = ({ revision, index }: { revision: number; index: number }): boolean =>
+  index > 0 && revision > index + 1;
+
+const isRestored = ({ result, ownWals }: AuditCase): boolean =>
+  looksRestored(result) || [...ownWals].some(({ wal }) => wal.isRestored);
+
+const isNeverRestored = ({ ownWals }: AuditCase): boolean => [...ownWals].some(({ wal }) => isFromStart(wal));
+
+/** Returns whether a restore can lie between the database and the result, in this order. */
+function mayDescend(audit: AuditCase, database: DatabaseWitness): boolean {
+  if (isRestored(audit)) return true;
+  return audit.ownWals.size > 0 && !isNeverRestored(audit) && !looksRestored(database);
+}
+
+/** Compares an undamaged database with the result. Records a loss for a difference that nothing explains. */
+async function agrees(database: DatabaseWitness, audit: AuditCase, source: ProvenSource): Promise<boolean> {
+  const { result, claim, losses, keys, pacer, disk } = audit;
+  const state = placeState(new BoltView(database.source), database.name);
+  const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
+  const isLaterLossy = later === result && source.witness?.origin?.isLossy;
+  const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
+  const isAtResult =
+    state.revision === result.revision &&
+    state.index >= result.index &&
+    shareMember(state.schema, result.schema);
+  // etcd 3.4 changes the small buckets without advancing its consistent index.
+  const hasSameAccess =
+    !isAtResult ||
+    claim.until !== undefined ||
+    !schemaTraitsOf(state.schema).keepsBucketsCurrent ||
+    (await findDifferentRow(result.rows, state.rows, ACCESS_BUCKETS, pacer)) === undefined;
+  if (conflicts.size === 0 && hasSameAccess) return true;
+  if (await isRefutedByWal(database, state, audit)) return false;
+  if (!hasSameAccess)
+    losses.push({
+      kind: 'bucket',
+      message: `${database.name} has other leases, users or roles, at entry ${state.index}`,
+    });
+  if (conflicts.size > 0)
+    losses.push({
+      kind: 'history',
+      message: `${database.name} differs in ${plural(conflicts.size, 'key')}, so one side is damaged or of another history`,
+    });
+  for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  return false;
+}
+
+/** Returns whether the database is of the result's history, but contradicts an entry with a valid CRC. */
+async function isRefutedByWal(
+  { member }: DatabaseWitness,
+  state: PlacedState,
+  { ownWals, pacer }: AuditCase,
+): Promise<boolean> {
+  const lastWrites = lastWritesOf(state.rows, state.revision);
+  for (const one of ownWals) {
+    const isTied = one === member?.wal || leadsTo(one.wal, lastWrites, state);
+    if (isTied && (await findContradiction(state, one, pacer))) return true;
+  }
+  return false;
+}

@@ -1,0 +1,168 @@
+/** Places every WAL, and proves that no write was acknowledged after the result. */
+import { listNames } from '../../bytes/disk/directory.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { countWrites } from '../../check/agreement/writes.ts';
+import { parseSnapName } from '../../format/snap/file.ts';
+import type { EntrySpan } from '../../member/effective-wal.ts';
+import type { Loss } from '../../state/losses.ts';
+import { compareWals } from '../../state/shared-history.ts';
+import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
+import { type AuditCase, describeEntries } from './case.ts';
+import { isFromStart, isMajority } from './source.ts';
+import type { WalWitness } from './witnesses.ts';
+
+/** Records the losses that the WALs show, and the limits on what is known about the end. */
+export function auditEnd(audit: AuditCase, isProven: boolean): void {
+  const { witnesses, result, claim, losses, limits } = audit;
+  const wals = witnesses.wals.filter((one) => !isProven || isOfHistory(one, audit));
+  if (claim.until) return;
+  const later = (reason: string): void =>
+    void losses.push({
+      kind: 'later-writes',
+      message: `writes after revision ${result.revision} may be lost: ${reason}`,
+    });
+  const endLosses = new Map(wals.map((one) => [one, findEndLoss(one, audit)]));
+  const intact = wals.filter((one) => endLosses.get(one) === undefined);
+  const tail = findTail(wals, intact, audit);
+  if (tail) losses.push(tail);
+  const gap = findGap(wals, audit);
+  if (gap) later(gap);
+
+  const open = [
+    ...witnesses.unreadable,
+    ...wals.flatMap((one) => (intact.includes(one) ? [] : `${one.name} ${endLosses.get(one)}`)),
+    ...witnesses.members.flatMap(({ wal, walDir }) => (wal ? [] : `${walDir} has no segments`)),
+    // The WAL of a member ends after its database.
+    ...witnesses.databases.flatMap(({ name, member, isOpen }) =>
+      isOpen && !member ? `the end of ${name} is unreadable` : [],
+    ),
+  ];
+  const isReached = intact.some(({ wal }) => wal.lastIndex >= result.index);
+  if (isReached) limits.push(...open);
+  else open.forEach(later);
+  const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
+  if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
+  else if (!isMajority(intact, result.schema) || !isMajority(intact, withPromotedLearners(result.schema)))
+    limits.push(
+      `only ${countVoters(intact, result.schema)} of ${plural(voterCount, 'voter')} can show the end`,
+    );
+  else if (
+    wals.some(({ wal }) =>
+      wal.cluster.events.some(({ kind, index }) => kind === 'change' && index > result.index),
+    )
+  )
+    limits.push('the members were being changed');
+}
+
+/** etcd 3.5 did not always write a promotion to the database. */
+function withPromotedLearners(schema: SchemaState): SchemaState {
+  if (!schemaTraitsOf(schema).usesV2Store) return schema;
+  return { ...schema, members: schema.members.map((member) => ({ ...member, isLearner: false })) };
+}
+
+function countVoters(wals: readonly WalWitness[], { members }: SchemaState): number {
+  return members.filter(
+    ({ id, isLearner }) => !isLearner && wals.some(({ wal }) => wal.reader.metadata?.nodeId === id),
+  ).length;
+}
+
+/** Returns whether nothing shows that the WAL is of another history. Records a loss otherwise. */
+function isOfHistory(one: WalWitness, { result, ownWals, losses }: AuditCase): boolean {
+  const { wal, name } = one;
+  const own = [...ownWals].map((other) => other.wal);
+  const ids = [...result.schema.members.map(({ id }) => id), ...result.schema.removedMembers];
+  const { nodeId, clusterId } = wal.reader.metadata ?? {};
+  const isStranger =
+    nodeId !== undefined && !ids.includes(nodeId) && schemaTraitsOf(result.schema).keepsBucketsCurrent;
+  const isOther =
+    own.some((other) => other !== wal && compareWals(wal, other) === 'different') ||
+    own.some(
+      (other) =>
+        (other.reader.metadata?.clusterId ?? clusterId) !== (clusterId ?? other.reader.metadata?.clusterId),
+    ) ||
+    (!ownWals.has(one) &&
+      wal.hasNormalEntry &&
+      ((isStranger && wal.lastIndex <= result.index) || (wal.isRestored && own.some(isFromStart))));
+  if (isOther)
+    losses.push({ kind: 'history', message: `${name} is of another history, and may hold later writes` });
+  return !isOther;
+}
+
+/** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */
+function findEndLoss(
+  { wal, member, endLoss, isDamaged }: WalWitness,
+  { witnesses }: AuditCase,
+): string | undefined {
+  const databases = witnesses.databases.filter(
+    (database) => member !== undefined && database.member === member,
+  );
+  if (endLoss !== undefined) return endLoss;
+  if (databases.some(({ index, damage }) => damage === undefined && index > wal.lastIndex))
+    return 'ends before its database';
+  const isRestIntact =
+    !isDamaged && databases.length > 0 && databases.every(({ damage }) => damage === undefined);
+  return wal.reader.end!.verdict === 'torn' && !isRestIntact
+    ? 'ends in a torn write or in damage'
+    : undefined;
+}
+
+/** Returns a loss for the writes after the result, unless they certainly were never acknowledged. */
+function findTail(
+  wals: readonly WalWitness[],
+  intact: readonly WalWitness[],
+  { result }: AuditCase,
+): Loss | undefined {
+  const { index, term = 0 } = result;
+  // A majority that lacks an entry counts only if one of them has got as far as the result. Others are old copies.
+  const isLackedByMajority = (span: EntrySpan, at: number): boolean => {
+    const holds = ({ wal }: WalWitness): boolean => wal.termAt(at) === span.termAt(at) || wal.firstIndex > at;
+    const holderIds = wals.filter(holds).map(({ wal }) => wal.reader.metadata?.nodeId);
+    const lacking = intact.filter(({ wal }) => !holderIds.includes(wal.reader.metadata?.nodeId));
+    return isMajority(lacking, result.schema) && lacking.some(({ wal }) => wal.lastIndex >= index);
+  };
+  let loss: Loss | undefined;
+  for (const span of wals.flatMap(({ wal }) => wal.spans())) {
+    const lastTerm = span.termAt(span.lastIndex)!;
+    // An entry of a later term shows that the result holds an entry that was replaced.
+    if (
+      result.term !== undefined &&
+      lastTerm > term &&
+      span.firstIndex <= index &&
+      span.termAt(index) !== term
+    )
+      return {
+        kind: 'later-writes',
+        message: `entry ${span.lastIndex} of term ${lastTerm} replaces entries of the result`,
+      };
+    if (lastTerm < term) continue;
+    let upTo = span.lastIndex;
+    while (upTo > Math.max(index, span.commit, span.firstIndex - 1) && isLackedByMajority(span, upTo)) upTo--;
+    const count = countWrites(span.entries({ after: index, upTo }));
+    if (count === 0) continue;
+    const entries = `${describeEntries(Math.max(index + 1, span.firstIndex), upTo)} with ${plural(count, 'write')}`;
+    const isTail =
+      span.firstIndex <= index + 1 && countWrites(span.entries({ after: index, upTo: span.commit })) === 0;
+    if (!isTail) return { kind: 'later-writes', message: `the result lacks ${entries}` };
+    loss ??= { kind: 'uncommitted', message: `${entries} may not be committed; --keep-tail applies them` };
+  }
+  return loss;
+}
+
+/** Returns a sentence if an entry after the result must have existed, but no WAL holds it. */
+function findGap(wals: readonly WalWitness[], { result, witnesses }: AuditCase): string | undefined {
+  const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
+  const reach = spans.reduce(
+    (at, span) => (span.firstIndex <= at + 1 ? Math.max(at, span.lastIndex) : at),
+    result.index,
+  );
+  const snapNames = witnesses.members.flatMap(({ snapDir, wal }) =>
+    wal && !wals.includes(wal) ? [] : listNames(snapDir),
+  );
+  const last = Math.max(
+    ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
+    ...snapNames.map((name) => parseSnapName(name)?.index ?? 0),
+  );
+  return last > reach
+    ? `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`
+    : undefined;
+}

@@ -1,0 +1,244 @@
+/**
+ * Proves that the result is an undamaged database, or the empty one, plus WAL entries without a gap, and that no outcome
+ * was guessed. It applies the entries itself, and compares every row.
+ */
+import { fromLatin1 } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { isForeignWal } from '../../check/agreement/position.ts';
+import { countWrites } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { withOlderMeta } from '../../format/bolt/meta.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
+import {
+  EffectiveWal,
+  type EntryRange,
+  type EntrySpan,
+  isCertainSpan,
+  type WalEntry,
+} from '../../member/effective-wal.ts';
+import { replayEntries } from '../../member/replay.ts';
+import { compareWals, lastWritesOf, leadsTo } from '../../state/shared-history.ts';
+import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { emptyDatabase } from '../../store/empty-database.ts';
+import { AtRevision } from '../../store/mvcc/at-revision.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { startsHistory } from '../../store/schema/origin.ts';
+import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
+import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
+import { ACCESS_BUCKETS, findDifferentRow } from './states.ts';
+import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
+
+/** The state that the result is derived from. */
+export interface ProvenSource extends PlacedState {
+  /** Undefined for the empty database. */
+  witness: DatabaseWitness | undefined;
+}
+
+/** Consecutive entries of one WAL, in `(after, upTo]`. */
+interface Link extends EntryRange {
+  span: EntrySpan;
+  owner: WalWitness;
+}
+
+const EMPTY_NAME = 'an empty database';
+
+/** Returns the source if the result follows from it. Otherwise records a loss. */
+export async function proveSource(audit: AuditCase): Promise<ProvenSource | undefined> {
+  const source = await openSource(audit);
+  if (typeof source === 'string') return void audit.losses.push({ kind: 'unproven', message: source });
+  const { witness, index } = source;
+  if (witness?.origin?.isLossy) {
+    const message = `${witness.name} is itself a partial recovery: ${witness.origin.changes.join('; ')}`;
+    audit.losses.push({ kind: 'unproven', message });
+  }
+  await tieWals(source, audit);
+  const links = linkEntries(index, audit);
+  const obstacle = links ? findObstacle(links, source, audit) : 'no WAL holds its entries without a gap';
+  const problem = obstacle ?? (await replayAndCompare(links!, source, audit));
+  if (problem === undefined) return source;
+  const message = `the result does not provably follow from ${witness?.name ?? EMPTY_NAME}: ${problem}`;
+  return void audit.losses.push({ kind: 'unproven', message });
+}
+
+/** Returns the source, or the reason why there is none. */
+async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promise<ProvenSource | string> {
+  const { source } = claim;
+  if (source?.kind === 'empty') {
+    const version = dataVersionOf(result.schema, witnesses.wals[0]?.wal);
+    const rows = new BoltView(emptyDatabase(EMPTY_NAME, version).source);
+    return { ...placeState(rows, EMPTY_NAME), witness: undefined };
+  }
+  const witness = witnesses.databases.find(({ name }) => name === source?.path);
+  if (!witness?.metas) return 'the result has no undamaged source';
+  const { name, metas, isTreeIntact } = witness;
+  const file = source!.kind === 'live' ? witness.source : withOlderMeta(witness.source, metas);
+  const isIntact = source!.kind === 'live' ? isTreeIntact : file && !(await findDamage(file, pacer));
+  if (!isIntact) return `${name} is damaged: ${witness.damage}`;
+  const damage = witness.damage ?? (source!.kind === 'older' ? 'its last commit is unusable' : undefined);
+  return { ...placeState(new BoltView(file!), name), witness: { ...witness, damage } };
+}
+
+/**
+ * Collects the WALs of the source's history, and records those that contradict it. A restore can keep all ids, and uses
+ * indexes and terms again, so only a common directory or common content ties a WAL to a database.
+ */
+async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
+  const { witnesses, ownWals, losses, keys, pacer } = audit;
+  const { witness, schema, rows, revision } = source;
+  const lastWrites = lastWritesOf(rows, revision);
+  for (const one of witnesses.wals) {
+    const { wal, member } = one;
+    const isOwn = member !== undefined && member === witness?.member;
+    const isForeign = schemaTraitsOf(schema).keepsBucketsCurrent && isForeignWal({ schema, wal });
+    const isTied =
+      source.index === 0
+        ? revision === EMPTY_STORE_REVISION && isFromStart(wal)
+        : isOwn
+          ? !isForeign
+          : (revision === EMPTY_STORE_REVISION && !isForeign) || leadsTo(wal, lastWrites, source);
+    if (isTied && !startsHistory(witness?.origin)) ownWals.add(one);
+    const found = witness && (isTied || !isForeign) && (await findContradiction(source, one, pacer));
+    if (!found) continue;
+    losses.push({
+      kind: isTied ? 'unproven' : 'history',
+      message: `${witness.name} contradicts ${one.name}: ${found.message}`,
+    });
+    if (found.where.key !== undefined) keys.push({ key: fromLatin1(found.where.key), doubt: 'conflict' });
+  }
+  // Iterating a set also visits the items that are added meanwhile.
+  for (const { wal } of ownWals)
+    for (const other of witnesses.wals)
+      if (!ownWals.has(other) && compareWals(wal, other.wal) === 'same') ownWals.add(other);
+}
+
+/** Returns whether the WAL begins with an empty store. That of a restored member begins with the keys of a backup. */
+export function isFromStart(wal: EffectiveWal): boolean {
+  return wal.spans()[0]?.firstIndex === 1 && wal.hasNormalEntry && !wal.isRestored;
+}
+
+/**
+ * Returns the entries from the source to the result. It works backwards: in raft, two logs with the same term at one
+ * index are equal up to it, and all logs are equal in their committed entries.
+ */
+function linkEntries(after: number, { result, ownWals }: AuditCase): Link[] | undefined {
+  const spans = [...ownWals].flatMap((owner) =>
+    owner.wal
+      .spans()
+      .filter(isCertainSpan)
+      .map((span) => ({ span, owner })),
+  );
+  const lastTerm = ({ span }: (typeof spans)[number]): number => span.termAt(span.lastIndex)!;
+  spans.sort((a, b) => lastTerm(b) - lastTerm(a) || a.span.firstIndex - b.span.firstIndex);
+  const links: Link[] = [];
+  for (let upTo = result.index; upTo > after; upTo = links[0]!.after) {
+    const nextTerm = links[0]?.span.termAt(upTo + 1);
+    const fits = ({ span }: (typeof spans)[number]): boolean => {
+      const term = span.termAt(upTo);
+      if (term === undefined) return false;
+      if (nextTerm === undefined) return term === (result.term ?? term);
+      // The leader of a term writes one entry for each index, and never replaces it.
+      return (
+        term === nextTerm || span.termAt(upTo + 1) === nextTerm || (span.commit >= upTo && term < nextTerm)
+      );
+    };
+    const found = spans.find(fits);
+    if (!found) return undefined;
+    links.unshift({ ...found, after: Math.max(after, found.span.firstIndex - 1), upTo });
+  }
+  return result.index < after ? undefined : links;
+}
+
+function findObstacle(links: readonly Link[], source: ProvenSource, audit: AuditCase): string | undefined {
+  const [first] = links;
+  if (!first) return undefined;
+  const { index, term } = source;
+  const forcedIndex = Math.max(...links.map(({ owner }) => owner.wal.lastForcedIndex));
+  if (index < forcedIndex)
+    return `--force-new-cluster may have replaced applied entries, up to ${forcedIndex}`;
+  const walTerm = first.span.termAt(index) ?? term;
+  if (index > forcedIndex && walTerm !== (term ?? walTerm)) return `the WAL has another entry ${index}`;
+  const unsupported = undefined;
+  if (unsupported !== undefined) return `etcd ${unsupported} wrote the WAL, and its rules are unknown`;
+  if (isCommitted(links.at(-1)!, audit)) return undefined;
+  if (!audit.claim.keepsTail) return `entry ${audit.result.index} is not known to be committed`;
+  audit.limits.push('it includes entries that are not known to be committed');
+  return undefined;
+}
+
+/** Returns whether the last write of the link is committed, or is certain to be as soon as the cluster runs. */
+function isCommitted({ span, after, upTo }: Link, { result, witnesses, ownWals }: AuditCase): boolean {
+  const term = span.termAt(upTo)!;
+  const agreed = (other: EntrySpan, index: number): number =>
+    other.termAt(Math.min(index, upTo)) === span.termAt(Math.min(index, upTo)) ? Math.min(index, upTo) : 0;
+  const spans = [...ownWals].flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
+  const applied = witnesses.databases.flatMap(({ schema, origin }) =>
+    schema && !startsHistory(origin) ? schema : [],
+  );
+  const commits = spans.flatMap((other) => [
+    agreed(other, other.commit),
+    ...applied.map(({ consistentIndex = 0, term: at }) =>
+      other.termAt(consistentIndex) === (at ?? -1) ? agreed(other, consistentIndex) : 0,
+    ),
+  ]);
+  if (
+    countWrites(span.entries({ after: Math.max(after, ...commits), upTo })) === 0 &&
+    Math.max(...commits) >= after
+  )
+    return true;
+  // A later leader that lacks the entry would replace it, even on a majority.
+  if (
+    [...ownWals].some(
+      ({ wal }) => wal.reader.lastTerm > term && wal.termAt(upTo) !== term && wal.firstIndex <= upTo,
+    )
+  )
+    return false;
+  const holders = [...ownWals].filter(({ wal }) => wal.termAt(upTo) === term);
+  return isMajority(holders, result.schema);
+}
+
+/** Returns whether the WALs belong to a majority of the voters. Copies of one member count once. */
+export function isMajority(wals: readonly WalWitness[], { members }: SchemaState): boolean {
+  const ids = new Set(wals.map(({ wal }) => wal.reader.metadata?.nodeId));
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.filter(({ id }) => ids.has(id)).length > voters.length / 2;
+}
+
+/** Returns the first difference between the result and the audit's own replay. */
+async function replayAndCompare(
+  links: readonly Link[],
+  source: ProvenSource,
+  audit: AuditCase,
+): Promise<string | undefined> {
+  const { claim, result, losses, pacer } = audit;
+  const rows = new Overlay(source.rows);
+  if (result.revision < source.revision) {
+    // Only the keys have a history, and the verdict says so.
+    if (!claim.until || result.revision < source.compactRevision) return 'it lacks revisions';
+    return await findDifferentRow(new AtRevision(rows, result.revision), result.rows, ['key'], pacer);
+  }
+  if (links.length > 0) {
+    const dataVersion = dataVersionOf(source.schema, links[0]!.owner.wal);
+    const version = claim.targetVersion ?? dataVersion;
+    function* entries(): Generator<WalEntry> {
+      for (const link of links) yield* link.span.entries(link);
+    }
+    const options = {
+      version,
+      hasTerm: false,
+      keepsHistory: claim.keepsHistory,
+      passwordCost: THROWAWAY_PASSWORD_COST,
+      pacer,
+    };
+    const replay = await replayEntries(rows, entries, options).catch(ignoreDamage);
+    if (!replay) return 'an entry does not decode';
+    const [first, ...more] = [...replay.ambiguous, ...replay.disputed].sort((a, b) => a.index - b.index);
+    if (first) {
+      const count = plural(more.length + 1, 'request');
+      const message = `etcd may have applied or rejected ${count}, depending on its release and on restarts, first entry ${first.index} (${first.reason})`;
+      return void losses.push({ kind: 'entries', message });
+    }
+  }
+  return await findDifferentRow(rows, result.rows, ['key', 'members', ...ACCESS_BUCKETS], pacer);
+}

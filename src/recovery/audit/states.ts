@@ -1,0 +1,104 @@
+/** Compares two undamaged states, of which one may be compacted beyond the other. */
+import { isDeepStrictEqual } from 'node:util';
+import { user as userMessage } from '../../format/proto/authpb.ts';
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { ascending, compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import type { User } from '../../format/proto/authpb.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
+import type { BackendView, Pair } from '../../store/backend/backend.ts';
+import { AtRevision } from '../../store/mvcc/at-revision.ts';
+import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
+import type { BucketName } from '../../store/schema/buckets.ts';
+import type { PlacedState } from './case.ts';
+
+/** The buckets that hold the state besides the keys. */
+export const ACCESS_BUCKETS = ['lease', 'auth', 'authUsers', 'authRoles'] as const;
+
+/** Returns the name of the first row in which the views differ. */
+export async function findDifferentRow(
+  a: BackendView,
+  b: BackendView,
+  buckets: readonly BucketName[],
+  pacer: Pacer,
+): Promise<string | undefined> {
+  for (const bucket of buckets) {
+    for (const [x, y] of zip(a.scan(bucket), b.scan(bucket), compareRows)) {
+      if (!x || !y || !isSameValue(bucket, x.value, y.value)) return `a row of bucket ${bucket} differs`;
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+  }
+  return undefined;
+}
+
+const compareRows = (a: Pair, b: Pair): number => compareBytes(a.key, b.key);
+
+function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean {
+  if (compareBytes(a, b) === 0) return true;
+  // A member stores checkpoints only if it is configured to.
+  if (bucket === 'lease') return leaseMessage.decode(a).ttl === leaseMessage.decode(b).ttl;
+  if (bucket !== 'authUsers') return false;
+  // For a plain password in the WAL, each replay computes another hash. That of the audit has the lowest cost.
+  const [x, y] = [a, b].map((bytes) => userMessage.decode(bytes)) as [User, User];
+  const isRehashed = latin1(x.password).includes(`$0${THROWAWAY_PASSWORD_COST}$`);
+  return isRehashed && isDeepStrictEqual({ ...x, password: y.password }, { ...y });
+}
+
+/** Yields the items of two sorted lists in pairs. An item that only one list has is paired with undefined. */
+function* zip<T>(
+  a: Iterable<T>,
+  b: Iterable<T>,
+  compare: (a: T, b: T) => number,
+): Generator<[T | undefined, T | undefined]> {
+  const [left, right] = [a[Symbol.iterator](), b[Symbol.iterator]()];
+  let [x, y] = [left.next().value as T | undefined, right.next().value as T | undefined];
+  while (x !== undefined || y !== undefined) {
+    const order = x === undefined ? 1 : y === undefined ? -1 : compare(x, y);
+    yield [order <= 0 ? x : undefined, order >= 0 ? y : undefined];
+    if (order <= 0) x = left.next().value as T | undefined;
+    if (order >= 0) y = right.next().value as T | undefined;
+  }
+}
+
+interface ComparisonOptions {
+  pacer: Pacer;
+  disk: Disk;
+  /** Whether the compaction of `later` may hide a loss, so that it does not explain a missing key. */
+  isLaterLossy?: boolean | undefined;
+}
+
+/**
+ * Returns the `latin1` keys that contradict one history. A record never changes. A key that is live in the later state,
+ * and was created by the earlier one's revision, is live there. If it was not modified since, it has the same record.
+ */
+export async function findConflictingKeys(
+  earlier: PlacedState,
+  later: PlacedState,
+  { pacer, disk, isLaterLossy }: ComparisonOptions,
+): Promise<Set<string>> {
+  const keys = new Set<string>();
+  const common = new AtRevision(later.rows, earlier.revision);
+  for (const [x, y] of zip(earlier.rows.scan('key'), common.scan('key'), compareRows)) {
+    if (x && y && compareBytes(x.value, y.value) !== 0) keys.add(latin1(keyValue.decode(x.value).key));
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  const isCompactedBeyond = later.compactRevision > earlier.revision;
+  using before = await KeyDirectory.read(earlier.rows, { disk, pacer });
+  using after = await KeyDirectory.read(isCompactedBeyond ? later.rows : common, { disk, pacer });
+  for (const [x, y] of zip(before.live(), after.live(), (a, b) => ascending(a.key, b.key))) {
+    if (!y ? !isCompactedBeyond || isLaterLossy : !follows(x, y, earlier.revision)) keys.add((x ?? y)!.key);
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return keys;
+}
+
+/** Returns whether a live key can have been `before` at `revision`. */
+function follows(before: KeyEntry | undefined, after: KeyEntry, revision: number): boolean {
+  if (after.createRevision > revision) return true;
+  if (before?.createRevision !== after.createRevision) return false;
+  if (after.modRevision > revision) return after.version > before.version;
+  return before.modRevision === after.modRevision && before.sub === after.sub;
+}

@@ -1,0 +1,209 @@
+/** Reads the inputs of a recovery again, and records what each of them shows on its own. Damage is never an error. */
+import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
+import { FileSource, readAt, type Source } from '../../bytes/disk/source.ts';
+import { startSha256 } from '../../bytes/hash/sha256.ts';
+import { ascending, compareBytes } from '../../bytes/memory/order.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
+import { CorruptError, type Finding, ignoreDamage, ToolError } from '../../errors.ts';
+import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
+import { BoltFile } from '../../format/bolt/file.ts';
+import { type Metas, readMetas } from '../../format/bolt/meta.ts';
+import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
+import type { Segment } from '../../format/wal/reader.ts';
+import { OpenedInput } from '../../input/input.ts';
+import { listMemberFiles } from '../../input/member-files.ts';
+import { EffectiveWal, isCertainSpan } from '../../member/effective-wal.ts';
+import { schemaOfBolt } from '../../member/schema-reader.ts';
+import { scanWal } from '../../member/wal-reading.ts';
+import { assertUndamaged } from '../../state/base.ts';
+import { endsBeforeCompaction, scanLastPosition } from '../../state/last-position.ts';
+import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
+import { type Origin, originOf } from '../../store/schema/origin.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+
+/** A data directory or a member directory. */
+export interface MemberWitness {
+  name: string;
+  snapDir: string;
+  walDir: string;
+  wal?: WalWitness;
+}
+
+export interface WalWitness {
+  name: string;
+  wal: EffectiveWal;
+  member: MemberWitness | undefined;
+  /** Whether any record is damaged. */
+  isDamaged: boolean;
+  /** The reason why entries may be missing at the end. */
+  endLoss: string | undefined;
+}
+
+export interface DatabaseWitness {
+  name: string;
+  member: MemberWitness | undefined;
+  /** The file. Unreadable sectors are zeros. */
+  source: Source;
+  metas: Metas | undefined;
+  /** The first damage anywhere in the file, or in the archive around it. */
+  damage: string | undefined;
+  /** Whether the live tree passes every check. */
+  isTreeIntact: boolean;
+  /** Whether a SHA-256 confirms the file. */
+  isSealed: boolean;
+  /** Whether a later commit than the readable ones can be hidden. */
+  isOpen: boolean;
+  /** Undefined if the small buckets are unreadable. */
+  schema: SchemaState | undefined;
+  origin: Origin | undefined;
+  revision: number;
+  index: number;
+}
+
+/** Bytes after the last record that must be readable to show that no record follows. */
+const END_PROBE_BYTES = 8192;
+
+export class Witnesses implements Disposable {
+  readonly members: MemberWitness[] = [];
+  readonly wals: WalWitness[] = [];
+  readonly databases: DatabaseWitness[] = [];
+  /** One sentence for each input whose damage may hide any file. */
+  readonly unreadable: string[] = [];
+  readonly #files: FileSource[] = [];
+
+  static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<Witnesses> {
+    const witnesses = new Witnesses();
+    try {
+      const sorted = inputs.toSorted((a, b) => ascending(a.name, b.name));
+      for (const input of sorted) await witnesses.#add(input, pacer);
+      return witnesses;
+    } catch (error) {
+      witnesses[Symbol.dispose]();
+      throw error;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const file of this.#files) file.close();
+  }
+
+  async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
+    const { name, damage } = input;
+    const outerDamage = damage.find(countsAsDamage)?.message;
+    if (outerDamage !== undefined) this.unreadable.push(`${name} is damaged: ${outerDamage}`);
+    const { databases, segments, walDir, snapDir } = listMemberFiles(input);
+    const member: MemberWitness | undefined = snapDir === undefined ? undefined : { name, snapDir, walDir };
+    if (member) this.members.push(member);
+    if (segments.length > 0) {
+      const wal = { ...(await examineWal(segments, pacer)), name: walDir, member };
+      if (outerDamage !== undefined) wal.endLoss ??= 'may lack its last segments';
+      if (member) member.wal = wal;
+      this.wals.push(wal);
+    }
+    for (const path of databases) {
+      this.#files.push(new FileSource(path));
+      const database = await examineDatabase(this.#files.at(-1)!, member, pacer);
+      this.databases.push({
+        ...database,
+        damage: database.damage ?? (database.isSealed ? undefined : outerDamage),
+      });
+    }
+  }
+}
+
+async function examineWal(
+  files: readonly Segment[],
+  pacer: Pacer,
+): Promise<Pick<WalWitness, 'wal' | 'isDamaged' | 'endLoss'>> {
+  const sectors = files.map(() => new BadSectors());
+  const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
+  let isDamaged = false;
+  const sink = (finding: Finding): void => void (isDamaged ||= countsAsDamage(finding));
+  const wal = await scanWal(segments, sink, pacer, { readsPastTear: true });
+  // The entries are read again without their checksums, so a new read error must not yield zeros.
+  for (const file of sectors) file.isLenient = false;
+  return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!) };
+}
+
+/** etcd preallocates a segment, and trims it only when it begins the next one. */
+function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
+  const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
+  const last = wal.spans().at(-1);
+  if (wal.isEndDamaged || (last && !isCertainSpan(last))) return 'is damaged at its end';
+  if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
+  if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
+  return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
+}
+
+async function examineDatabase(
+  file: FileSource,
+  member: MemberWitness | undefined,
+  pacer: Pacer,
+): Promise<DatabaseWitness> {
+  const sectors = new BadSectors();
+  const source = sectors.wrap(file);
+  const metas = orUndefined(() => readMetas(source));
+  const length = metas && metas.live.highWaterMark * metas.live.pageSize;
+  using digest = file.size - TRAILER_SIZE === length ? startSha256({ path: file.name, length }) : undefined;
+  let damage = await findDamage(source, pacer);
+  if (sectors.count > 0) damage ??= 'it has unreadable sectors';
+  const isTreeIntact = damage === undefined;
+  const isSealed = isTreeIntact && digest !== undefined && (await matches(digest.result, source));
+  if (digest && !isSealed) damage ??= 'its SHA-256 does not match';
+  const hasBothMetas = metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
+  if (!hasBothMetas) damage ??= 'a meta page is invalid';
+
+  const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
+  const treeRevision = orUndefined(() => newestRevision(new BoltFile(source)));
+  const pageSize = metas?.pageSize ?? guessPageSize(source);
+  const mayBeStale = isTreeIntact && !isSealed && !member?.wal && endsBeforeCompaction(source);
+  const scanned = damage || mayBeStale ? await scanLastPosition({ source, pageSize, pacer }) : undefined;
+  if (mayBeStale && scanned!.revision > treeRevision!) damage ??= 'its records end before its compaction';
+  const isOpen = !hasBothMetas || schema === undefined || treeRevision === undefined;
+  // The free pages of a restored database hold the consistent index of the cluster before.
+  const scannedIndex = !hasBothMetas || !schema || digest ? scanned?.index : undefined;
+  return {
+    name: file.name,
+    member,
+    source,
+    metas,
+    damage,
+    isTreeIntact,
+    isSealed,
+    isOpen,
+    schema,
+    origin: schema && !member?.wal?.wal.isRestored ? originOf(schema, treeRevision) : undefined,
+    revision: Math.max(EMPTY_STORE_REVISION, treeRevision ?? 0, damage ? scanned!.revision : 0),
+    index: Math.max(schema?.consistentIndex ?? 0, scannedIndex ?? 0),
+  };
+}
+
+/** Checks every page and row of the live tree. Returns the first damage. */
+export async function findDamage(source: Source, pacer: Pacer): Promise<string | undefined> {
+  try {
+    await assertUndamaged(source, pacer);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof CorruptError)) throw error;
+    return error.message;
+  }
+}
+
+async function matches(digest: Promise<Uint8Array>, source: Source): Promise<boolean> {
+  try {
+    return compareBytes(await digest, readAt(source, source.size - TRAILER_SIZE, TRAILER_SIZE)) === 0;
+  } catch (error) {
+    if (error instanceof ToolError && error.code === 'io.failed') return false;
+    throw error;
+  }
+}
+
+function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    return ignoreDamage(error);
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * Applies the intact entries behind a gap in the WAL. An entry holds whole keys and values, but the revisions behind a gap
+ * are unknown, and the guards of transactions compare them.
+ *
+ * The store's revision is therefore kept as a lower bound of the cluster's: it is raised to each revision that an entry
+ * names. A guard that names at least the stored mod revision of its key has then seen the key's last write, or a lost
+ * one, and passes. A guard that names less is from a client that had missed a write, and fails.
+ */
+import { latin1 } from '../../bytes/memory/order.ts';
+import { countWrites, flatten, writeOf } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
+import { requestOf } from '../../format/proto/request.ts';
+import {
+  type Compare,
+  COMPARE_RESULT,
+  COMPARE_TARGET,
+  internalRaftRequest,
+} from '../../format/proto/rpcpb.ts';
+import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
+import { schemaOfView } from '../../member/schema-reader.ts';
+import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
+import { Applier } from '../../store/apply/applier.ts';
+import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
+import { encodeRevision } from '../../store/mvcc/record.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
+import { TRAITS } from '../../store/versions.ts';
+import { type Replayed, type ReplayJob, voterIdsOf } from '../replay-to.ts';
+import { REPLACED_LEASE_TTL } from './small-buckets.ts';
+
+const BUMPED_REVISION_MAX = 2 ** 52;
+
+/** The entries that were applied behind a gap, in `(after, upTo]`. */
+export interface BehindGap extends EntryRange {
+  /** Indexes of the entries that no WAL holds. */
+  missing: RevisionRange[];
+  revision: number;
+}
+
+/**
+ * Changes the rows of `state`, and compacts them above every revision that the cluster can have reached. Returns undefined,
+ * and changes nothing, if no committed write follows entry `after`.
+ */
+export async function replayBehindGap(
+  { rows }: Pick<Replayed, 'rows'>,
+  after: number,
+  { wal, version, targetVersion, keepsTail, pacer }: ReplayJob,
+): Promise<BehindGap | undefined> {
+  const { members } = schemaOfView(rows, 'the result', () => {});
+  // An empty database lists no member. The result is partial anyway, so it takes all entries.
+  const upTo = wal.lastCommitted({
+    voters: () => voterIdsOf(members),
+    keepsTail: keepsTail || members.length === 0,
+  });
+  if (countWrites(wal.entriesIn(after, upTo)) === 0) return undefined;
+  const keys = await MvccStore.open(rows, pacer);
+  keys.pending?.finish();
+  const applier = new Applier(rows, keys, { hasTerm: TRAITS[version].storesTerm });
+  const rules = { ...REPLAY_RULES[targetVersion], dropsTxnReads: true };
+  const guards = new Guards(keys, after);
+  const missing: RevisionRange[] = [];
+  let last = after;
+  for (const entry of wal.entriesIn(after, upTo)) {
+    appendRange(missing, last + 1, entry.index - 1);
+    last = entry.index;
+    try {
+      applier.apply(withoutLostState(entry, applier, guards), entry.at, rules);
+    } catch (error) {
+      ignoreDamage(error);
+      appendRange(missing, last, last);
+    }
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  const revision = keys.revision + countRevisions(missing) + (wal.lastIndex - last) + 1;
+  keys.revision = revision;
+  keys.compact(revision).finish();
+  // As after `--bump-revision`, an empty record holds the revision.
+  rows.put('key', encodeRevision(revision, 0), new Uint8Array());
+  return { after, upTo, missing, revision };
+}
+
+/** Returns the entry in a form that does not depend on the effects of lost entries. */
+function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): WalEntry {
+  const found = entry.type === ENTRY_TYPE.normal ? requestOf(entry.data, entry.at) : undefined;
+  if (found?.kind !== 'v3') return entry;
+  const { request } = found;
+  if (request.compaction) return { ...entry, data: new Uint8Array() };
+  if (request.leaseGrant) guards.knownLeases.add(request.leaseGrant.id);
+  if (request.leaseRevoke) guards.knownLeases.add(request.leaseRevoke.id);
+  const op = request.leaseRevoke ? undefined : writeOf(request);
+  for (const { requestPut: put } of op ? flatten(op) : []) {
+    if (!put?.lease || guards.knownLeases.has(put.lease)) continue;
+    guards.knownLeases.add(put.lease);
+    // The grant is rejected if the lease exists.
+    const data = internalRaftRequest.encode({
+      id: 1n,
+      leaseGrant: { id: put.lease, ttl: BigInt(REPLACED_LEASE_TTL) },
+    });
+    applier.apply({ ...entry, data });
+  }
+  if (!request.txn) return entry;
+  const txn = {
+    ...request.txn,
+    compare: request.txn.compare.map((one) => guards.translate(one, entry.index)),
+  };
+  return { ...entry, data: internalRaftRequest.encode({ ...request, txn }) };
+}
+
+/** Translates the revisions that clients saw to those of the store. */
+class Guards {
+  /** The leases that an intact entry has granted, revoked or used. */
+  readonly knownLeases = new Set<bigint>();
+  readonly #keys: MvccStore;
+  readonly #revisionBeforeGap: number;
+  readonly #indexBeforeGap: number;
+  /** The revision of each deletion behind the gap, by `latin1` key. */
+  readonly #deletions = new Map<string, number>();
+
+  constructor(keys: MvccStore, indexBeforeGap: number) {
+    this.#indexBeforeGap = indexBeforeGap;
+    this.#keys = keys;
+    this.#revisionBeforeGap = keys.revision;
+    keys.onRevision = (revision, changes) => {
+      for (const { key, isDelete } of changes) if (isDelete) this.#deletions.set(key, revision);
+    };
+  }
+
+  translate(guard: Compare, index: number): Compare {
+    const { target, result, key, rangeEnd, modRevision } = guard;
+    const seen = Number(modRevision ?? 0n);
+    if (target !== COMPARE_TARGET.mod || result !== COMPARE_RESULT.equal || rangeEnd.length > 0) return guard;
+    if (seen <= this.#revisionBeforeGap || seen > this.#revisionMax(index)) return guard;
+    const stored = this.#keys.heads({ key, end: undefined })[0]?.modRevision;
+    if (seen < (stored ?? this.#deletions.get(latin1(key)) ?? 0)) return guard;
+    this.#keys.revision = Math.max(this.#keys.revision, seen);
+    return { ...guard, modRevision: BigInt(stored ?? 0) };
+  }
+
+  /** A client can send any number. Each entry adds at most one revision, unless a restore has raised it. */
+  #revisionMax(index: number): number {
+    return this.#indexBeforeGap === 0
+      ? BUMPED_REVISION_MAX
+      : this.#revisionBeforeGap + index - this.#indexBeforeGap;
+  }
+}

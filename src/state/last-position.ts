@@ -1,0 +1,60 @@
+/** Finds how far a damaged database had got, from all of its pages. */
+import type { Source } from '../bytes/disk/source.ts';
+import { BoltFile } from '../format/bolt/file.ts';
+import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
+import { eachPage, type PagedFile } from '../format/bolt/page-scan.ts';
+import { Page } from '../format/bolt/page.ts';
+import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
+import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';
+import { RecordView } from '../store/mvcc/record.ts';
+
+/** The highest revision and consistent index in a file; 0 if there is none. */
+export interface LastPosition {
+  revision: number;
+  index: number;
+}
+
+const INDEX_KEY = Buffer.from('consistent_index');
+
+/** Reads every page once. Free pages count too, so the result can belong to a commit that never finished. */
+export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
+  const last = { revision: 0, index: 0 };
+  const record = new RecordView();
+  await eachPage(file, undefined, (page) => {
+    if (page.selfId !== page.id || !page.isLeaf || page.count === 0) return;
+    if (HEADER_SIZE + page.count * ELEMENT_SIZE > page.size) return;
+    const revision = lastRevisionIn(page, record);
+    last.revision = Math.max(last.revision, revision);
+    if (revision === 0) last.index = Math.max(last.index, consistentIndexIn(page));
+  });
+  return last;
+}
+
+/** A revision counts only if its value or its predecessor confirms it, or if its value is in other pages. */
+function lastRevisionIn(page: Page, record: RecordView): number {
+  const end = page.start + page.size;
+  let last = 0;
+  for (let i = 0; i < page.count; i++) {
+    const valueStart = page.keyStart(i) + page.keySize(i);
+    if (valueStart > end || record.decodeRevision(page.bytes, page.keyStart(i), page.keySize(i))) continue;
+    const valueEnd = valueStart + page.valueSize(i);
+    const isConfirmed = (): boolean =>
+      valueEnd > end ||
+      (!record.decodeValue(page.bytes, valueStart, valueEnd) && record.modRevision === record.main);
+    const isOnlyTombstones = last === 0 && record.isTombstone;
+    if (record.main <= last + 1 || isOnlyTombstones || isConfirmed()) last = Math.max(last, record.main);
+  }
+  return last;
+}
+
+/** Finds the row in a leaf of bucket `meta`, or in a root page that holds this bucket inline. */
+function consistentIndexIn({ bytes, start, size }: Page): number {
+  const page = Buffer.from(bytes.buffer, bytes.byteOffset + start, size);
+  const at = page.indexOf(INDEX_KEY) + INDEX_KEY.length;
+  return at < INDEX_KEY.length || at + 8 > size ? 0 : Number(page.readBigUInt64BE(at));
+}
+
+/** Returns whether the last record is older than the compaction. A stale page causes that, but so can a last deletion. */
+export function endsBeforeCompaction(source: Source): boolean {
+  return lastRecordRevision(new BoltFile(source)) < compactRevisionOf(readMarks(new BoltFile(source)));
+}
