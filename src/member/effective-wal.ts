@@ -278,7 +278,7 @@ export class EffectiveWal {
   #truncate(index: number): void {
     while (this.#runs.length > 0 && this.#runs.at(-1)!.firstIndex >= index) this.#runs.pop();
     const last = this.#runs.at(-1);
-    if (last) last.lastIndex = index - 1;
+    if (last) last.lastIndex = Math.min(last.lastIndex, index - 1);
   }
 
   /**
@@ -293,10 +293,11 @@ export class EffectiveWal {
     if (isReceived) this.#pendingSnapshot = snapshot;
   }
 
-  /** Accepts the pending snapshot and drops all earlier entries, because some of them may never have been committed. */
+  /** Accepts the pending snapshot, which replaces all earlier entries. Only the committed ones remain as a span. */
   #acceptSnapshot(): void {
     this.#receivedIndex = this.#pendingSnapshot!.index;
     this.#pendingSnapshot = undefined;
+    this.#truncate(this.#runsCommit + 1);
     this.#endSpan();
   }
 }

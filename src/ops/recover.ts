@@ -133,7 +133,7 @@ export async function recoverOpened(
   const losses = [...plan.losses, ...audit.losses].sort(byLossKind);
   const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
   function* affectedKeys(): Generator<AffectedKey> {
-    if (verdict === 'PARTIAL') yield* plan.affectedKeys();
+    if (verdict === 'PARTIAL') yield* plan.affectedKeys(audit.guessedIndex);
     yield* audit.keys;
   }
   const report: RecoverReport = {

@@ -18,8 +18,11 @@ import type { Salvaged } from './salvage/salvage.ts';
 export interface LossReport {
   sources: SourceCount[];
   losses: Loss[];
-  /** Yields the keys that may differ from those of the cluster. A key can appear for several reasons. */
-  affectedKeys: () => Iterable<AffectedKey>;
+  /**
+   * Yields the keys that may differ from those of the cluster. A key can appear for several reasons. `guessedIndex` is the
+   * first entry whose outcome is unknown.
+   */
+  affectedKeys: (guessedIndex?: number) => Iterable<AffectedKey>;
   /** Damage that caused no loss by itself, and other facts for the operator. */
   warnings: string[];
 }
@@ -48,13 +51,11 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   return {
     sources: await countSources(result, inputs),
     losses,
-    *affectedKeys() {
+    *affectedKeys(guessedIndex = Infinity) {
       if (salvaged) yield* uncertainKeys(salvaged);
-      const { ambiguous = [], disputed = [] } = result.replay ?? {};
       const isExact = !salvaged && base.losses.length === 0;
-      const guessed = [...ambiguous, ...disputed].map(({ index }) => index - 1);
       const certainUpTo = Math.min(
-        ...guessed,
+        guessedIndex - 1,
         behindGap?.after ?? Infinity,
         isExact ? Infinity : (base.point?.index ?? Infinity),
       );

@@ -58,7 +58,8 @@ export interface RecoveryPlan extends LossReport {
   claim: RecoveryClaim;
 }
 
-type Planning = ReadableInputs & Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[] };
+type Planning = ReadableInputs &
+  Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[]; derived: readonly InputDatabase[] };
 
 const EVERYTHING: Goal = { revision: Infinity, index: Infinity };
 
@@ -72,17 +73,19 @@ export async function planRecovery(
   const [earlier] = derived
     .filter(({ origin }) => origin!.command === 'recover')
     .sort((a, b) => indexOf(b) - indexOf(a));
-  const plan = await planFrom({ databases, wals, warnings }, options, pacer).catch((error: unknown) => {
-    if (earlier && error instanceof ToolError && error.code === 'recover.nothing') return undefined;
-    throw error;
-  });
+  const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
+    (error: unknown) => {
+      if (earlier && error instanceof ToolError && error.code === 'recover.nothing') return undefined;
+      throw error;
+    },
+  );
   // An earlier result with losses ranks below the files that it was made from.
   const reached = plan && (schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex ?? 0);
   if (plan && (!earlier || options.until || indexOf(earlier) <= reached!)) return plan;
-  return await planFrom({ databases: [earlier!], wals: [], warnings }, options, pacer);
+  return await planFrom({ databases: [earlier!], wals: [], derived: [], warnings }, options, pacer);
 }
 
-type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'warnings'>;
+type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warnings'>;
 
 async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pacer): Promise<RecoveryPlan> {
   const planning = startPlanning(inputs, options, pacer);
@@ -118,12 +121,12 @@ function sourceOf({ base, behindGap }: Attempt): RecoveryClaim['source'] {
 
 /** Returns the best attempt, with the entries behind a gap. */
 async function furthestAttempt(planning: Planning): Promise<Attempt> {
-  const { wal, wals, version } = planning;
+  const { wal, wals, derived, version } = planning;
   const job = { ...planning, goal: EVERYTHING };
   const found = await findAttempt(EVERYTHING, planning);
   const attempt =
     found ??
-    (wal.lastIndex > 0
+    (wal.lastIndex > 0 && derived.length === 0
       ? await replayTo(emptyBase(wals[0]!.path, version), { ...job, goal: { revision: 1, index: 0 } })
       : undefined);
   const after = attempt && startOfGap(attempt, planning);
@@ -147,7 +150,7 @@ function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Plan
 }
 
 function startPlanning(
-  { databases: found, wals, warnings }: UsedInputs,
+  { databases: found, wals, derived, warnings }: UsedInputs,
   options: RecoveryOptions,
   pacer: Pacer,
 ): Planning {
@@ -174,7 +177,7 @@ function startPlanning(
   const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepsTail = false } = options;
-  return { ...readable, candidates: listCandidates(readable), targetVersion, keepsTail };
+  return { ...readable, candidates: listCandidates(readable), targetVersion, keepsTail, derived };
 }
 
 /** Finds a deletion or a time in the newest state. If that is compacted, searches the histories of older states. */
@@ -311,8 +314,9 @@ async function fromSalvage(
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
 }
 
-function nothingLeft({ databases, wals }: Planning): CorruptError {
+function nothingLeft({ databases, wals, derived }: Planning): CorruptError {
   const reasons = [
+    ...derived.map(({ name, origin }) => describeUnused(name, origin!)),
     ...databases.map(
       ({ name, damage }) => `${name} holds no record${damage ? `, and ${damage.message}` : ''}`,
     ),

@@ -82,8 +82,11 @@ test('reports a meta page that has changed places with a part of a value', async
   const meta = Buffer.from(database.subarray(0, 4096));
   database.copy(database, 0, inValue, inValue + 4096);
   meta.copy(database, inValue);
-  const { losses } = await plan(await member.directory({ database, firstIndex: member.lastIndex - 1 }));
-  assert.match(losses[0]!.message, new RegExp(`a meta page was written to offset ${inValue} `));
+  const { verdict, warnings } = await plan(
+    await member.directory({ database, firstIndex: member.lastIndex - 1 }),
+  );
+  assert.equal(verdict, 'PARTIAL');
+  assert.match(warnings.join(), new RegExp(`a meta page was written to offset ${inValue}`));
 });
 
 test('keeps an intact record whose lease came from a damaged one', async (t) => {
@@ -133,7 +136,7 @@ test('does not use the older meta page if the last commit contradicts a record t
   await assert.rejects(openBase(input.files, { pacer: new Pacer() }), { code: 'mvcc.tombstone' });
 });
 
-test('names the keys of the entries behind a gap', async (t) => {
+test('applies the entries behind a gap, and names their keys', async (t) => {
   const member = await SimulatedMember.start(t);
   const database = await member.commit();
   member.apply(
@@ -149,7 +152,7 @@ test('names the keys of the entries behind a gap', async (t) => {
   const named = affected.flatMap(({ examples }) =>
     examples.map(({ key, doubt }) => `${latin1(key)} ${doubt}`),
   );
-  assert.deepEqual([revision, named], [2, ['behind not-applied', 'swapped not-applied', 'a not-applied']]);
+  assert.deepEqual([revision, named], [7, ['behind replayed', 'swapped replayed', 'a replayed']]);
 });
 
 const tarOf = (folder: string, ...names: string[]): Buffer =>
@@ -200,7 +203,7 @@ test('reports a compressed database whose checksum is wrong', async (t) => {
   const { dataDir } = await archived(t);
   const gz = gzipSync(readFileSync(databasePath(dataDir)), { level: 0 });
   gz.write('w9', gz.indexOf('v9'));
-  assert.equal((await plan(fileOf(t, 'db.gz', gz))).losses[0]!.kind, 'values');
+  assert.equal((await plan(fileOf(t, 'db.gz', gz))).verdict, 'PARTIAL');
 });
 
 async function undamagedDirectory(t: TestContext): Promise<string> {

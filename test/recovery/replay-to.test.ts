@@ -91,12 +91,10 @@ test("reads a directory at etcd's revision of an entry, or points to recover", a
   assert.ok(readCount >= 5, `${readCount} entries were read`);
 });
 
-test('warns of transactions with a failing read if no database shows their outcome', async () => {
-  const { warnings } = await recover([WAL_DIR], {}, context);
-  assert.match(
-    warnings.join('\n'),
-    /applied 2 requests that the running member may have rejected, first entry 26/,
-  );
+test('reports transactions with a failing read if no database shows their outcome', async () => {
+  const { verdict, losses, revision } = await recover([WAL_DIR], {}, context);
+  assert.deepEqual([verdict, revision], ['PARTIAL', LAST.revision]);
+  assert.match(losses[0]!.message, /applied or rejected 2 requests, .* first entry 26/);
 });
 
 test('rejects an entry after the last one', async () => {

@@ -23,7 +23,7 @@ import { Witnesses } from './witnesses.ts';
  */
 export type RecoveryVerdict = 'COMPLETE' | 'CONSISTENT' | 'PARTIAL';
 
-export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits'> {
+export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'guessedIndex'> {
   verdict: RecoveryVerdict;
   /** Number of live values that no checksum and no second copy cover. Undefined if the result has no proven source. */
   uncoveredCount: number | undefined;
@@ -85,11 +85,20 @@ async function auditClaim(
   auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
-  const { losses, keys, limits } = audit;
+  const { losses, keys, limits, guessedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = !isProven ? 'PARTIAL' : limits.length > 0 ? 'CONSISTENT' : 'COMPLETE';
-  return { verdict, losses, keys, limits, uncoveredCount, isExact: isExact && isProven, source };
+  return {
+    verdict,
+    losses,
+    keys,
+    limits,
+    guessedIndex,
+    uncoveredCount,
+    isExact: isExact && isProven,
+    source,
+  };
 }
 
 function auditV2Keys({ witnesses, losses }: AuditCase): void {
@@ -114,8 +123,8 @@ function findV2Keys({
     if (!(error instanceof ToolError)) throw error;
   }
   // Without a readable raft snapshot, only the WAL can show them.
-  const { firstCustom } = wal.cluster;
-  return firstCustom && `${name} may have keys of the v2 API (${firstCustom})`;
+  const [first] = wal.cluster.v2Writes;
+  return first && `${name} may have keys of the v2 API (${first.request})`;
 }
 
 /** Records a loss unless the result is at the point that `until` names. */

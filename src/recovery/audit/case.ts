@@ -53,6 +53,8 @@ export interface AuditCase {
   keys: AffectedKey[];
   /** Reasons why later writes may have existed. Each makes the verdict CONSISTENT at best. */
   limits: string[];
+  /** The first applied entry whose outcome is unknown. */
+  guessedIndex?: number | undefined;
   pacer: Pacer;
   disk: Disk;
 }

@@ -36,10 +36,11 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
   const { name, schema, origin, damage, revision, index } = database;
   const { result, claim } = audit;
   const isOtherCluster = schema !== undefined && !shareMember(schema, result.schema);
-  if (origin && origin.command !== 'recover' && !isOtherCluster && !isSource && !isRestored(audit))
+  const isUsed = isSource || isDeepStrictEqual(origin, result.schema.storedOrigin);
+  if (origin && origin.command !== 'recover' && !isOtherCluster && !isUsed && !isRestored(audit))
     return {
       kind: 'history',
-      message: `${name} is not used: etcdkit ${origin.command} started another history with it; restore it on its own`,
+      message: describeUnused(name, origin),
     };
   // A restore numbers the entries anew, so the order by entry can differ from the order by revision.
   const isRenumbered =

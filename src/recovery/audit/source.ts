@@ -43,6 +43,7 @@ interface Link extends EntryRange {
 }
 
 const EMPTY_NAME = 'an empty database';
+const COMPARED_BUCKETS = ['key', 'members', ...ACCESS_BUCKETS] as const;
 
 /** Returns the source if the result follows from it. Otherwise records a loss. */
 export async function proveSource(audit: AuditCase): Promise<ProvenSource | undefined> {
@@ -54,7 +55,7 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
     audit.losses.push({ kind: 'unproven', message });
   }
   await tieWals(source, audit);
-  const links = linkEntries(index, audit);
+  const links = linkEntries(index, audit.result, audit);
   const obstacle = links ? findObstacle(links, source, audit) : 'no WAL holds its entries without a gap';
   const problem = obstacle ?? (await replayAndCompare(links!, source, audit));
   if (problem === undefined) return source;
@@ -119,10 +120,14 @@ export function isFromStart(wal: EffectiveWal): boolean {
 }
 
 /**
- * Returns the entries from the source to the result. It works backwards: in raft, two logs with the same term at one
+ * Returns the entries that lead from index `after` to a state. It works backwards: in raft, two logs with the same term at one
  * index are equal up to it, and all logs are equal in their committed entries.
  */
-function linkEntries(after: number, { result, ownWals }: AuditCase): Link[] | undefined {
+function linkEntries(
+  after: number,
+  result: Pick<PlacedState, 'index' | 'term'>,
+  { ownWals }: AuditCase,
+): Link[] | undefined {
   const spans = [...ownWals].flatMap((owner) =>
     owner.wal
       .spans()
@@ -218,27 +223,52 @@ async function replayAndCompare(
     if (!claim.until || result.revision < source.compactRevision) return 'it lacks revisions';
     return await findDifferentRow(new AtRevision(rows, result.revision), result.rows, ['key'], pacer);
   }
-  if (links.length > 0) {
-    const dataVersion = dataVersionOf(source.schema, links[0]!.owner.wal);
-    const version = claim.targetVersion ?? dataVersion;
-    function* entries(): Generator<WalEntry> {
-      for (const link of links) yield* link.span.entries(link);
-    }
-    const options = {
-      version,
-      hasTerm: false,
-      keepsHistory: claim.keepsHistory,
-      passwordCost: THROWAWAY_PASSWORD_COST,
-      pacer,
-    };
-    const replay = await replayEntries(rows, entries, options).catch(ignoreDamage);
-    if (!replay) return 'an entry does not decode';
-    const [first, ...more] = [...replay.ambiguous, ...replay.disputed].sort((a, b) => a.index - b.index);
-    if (first) {
-      const count = plural(more.length + 1, 'request');
-      const message = `etcd may have applied or rejected ${count}, depending on its release and on restarts, first entry ${first.index} (${first.reason})`;
-      return void losses.push({ kind: 'entries', message });
-    }
+  if (links.length === 0) return await findDifferentRow(rows, result.rows, COMPARED_BUCKETS, pacer);
+  let replayed = await replayLinks(links, source, audit, false);
+  if (!replayed) return 'an entry does not decode';
+  const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
+  if (first && (await isRejectionConfirmed(source, audit)))
+    replayed = await replayLinks(links, source, audit, true);
+  else if (first) {
+    const count = plural(more.length + 1, 'request');
+    const message = `etcd may have applied or rejected ${count}, depending on its release and on restarts, first entry ${first.index} (${first.reason})`;
+    audit.guessedIndex = first.index;
+    return void losses.push({ kind: 'entries', message });
   }
-  return await findDifferentRow(rows, result.rows, ['key', 'members', ...ACCESS_BUCKETS], pacer);
+  return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
+}
+
+/** Returns whether an undamaged later database has the revision that results if every doubtful request is rejected. */
+async function isRejectionConfirmed(source: ProvenSource, audit: AuditCase): Promise<boolean> {
+  for (const { index, revision, schema, damage, origin } of audit.witnesses.databases) {
+    if (damage !== undefined || origin || index < audit.result.index) continue;
+    const links = linkEntries(source.index, { index, term: schema?.term }, audit);
+    if (links && (await replayLinks(links, source, audit, true))?.revision === revision) return true;
+  }
+  return false;
+}
+
+/** Returns undefined if an entry does not decode. */
+async function replayLinks(
+  links: readonly Link[],
+  source: ProvenSource,
+  { claim, pacer }: AuditCase,
+  keepsTxnReads: boolean,
+): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {
+  const rows = new Overlay(source.rows);
+  const version = claim.targetVersion ?? dataVersionOf(source.schema, links[0]!.owner.wal);
+  function* entries(): Generator<WalEntry> {
+    for (const link of links) yield* link.span.entries(link);
+  }
+  const { keepsHistory } = claim;
+  const options = {
+    version,
+    hasTerm: false,
+    keepsHistory,
+    keepsTxnReads,
+    passwordCost: THROWAWAY_PASSWORD_COST,
+    pacer,
+  };
+  const replay = await replayEntries(rows, entries, options).catch(ignoreDamage);
+  return replay && { ...replay, rows };
 }

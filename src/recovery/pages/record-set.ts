@@ -121,7 +121,8 @@ export class RecordSet {
     const isEqual =
       best.isTombstone === other.isTombstone && compareBytes(readRecord(best), readRecord(other)) === 0;
     const [rank, otherRank] = [rankOf(best), rankOf(other)];
-    const isUndecided = rank === otherRank || (rank === RANK.scan && otherRank === RANK.alteredTree);
+    const isUndecided =
+      rank === otherRank || otherRank === RANK.tree || (rank === RANK.scan && otherRank === RANK.alteredTree);
     if (!isEqual && isUndecided) best.doubt = 'conflict';
     // A failing disk does not zero the same part of two copies.
     if (isEqual && best.doubt === 'zero-sector' && best.origin.source !== other.origin.source)

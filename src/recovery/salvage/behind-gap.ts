@@ -42,7 +42,7 @@ export interface BehindGap extends EntryRange {
  * and changes nothing, if no committed write follows entry `after`.
  */
 export async function replayBehindGap(
-  { rows }: Pick<Replayed, 'rows'>,
+  { rows, point }: Pick<Replayed, 'rows' | 'point'>,
   after: number,
   { wal, version, targetVersion, keepsTail, pacer }: ReplayJob,
 ): Promise<BehindGap | undefined> {
@@ -52,7 +52,15 @@ export async function replayBehindGap(
     voters: () => voterIdsOf(members),
     keepsTail: keepsTail || members.length === 0,
   });
-  if (countWrites(wal.entriesIn(after, upTo)) === 0) return undefined;
+  // In one log the terms never fall, so an entry of an earlier term was replaced.
+  function* entries(): Generator<WalEntry> {
+    let term = after === point?.index ? (point.term ?? 0) : 0;
+    for (const entry of wal.entriesIn(after, upTo)) {
+      if (entry.term >= term) yield entry;
+      term = Math.max(term, entry.term);
+    }
+  }
+  if (countWrites(entries()) === 0) return undefined;
   const keys = await MvccStore.open(rows, pacer);
   keys.pending?.finish();
   const applier = new Applier(rows, keys, { hasTerm: TRAITS[version].storesTerm });
@@ -60,7 +68,7 @@ export async function replayBehindGap(
   const guards = new Guards(keys, after);
   const missing: RevisionRange[] = [];
   let last = after;
-  for (const entry of wal.entriesIn(after, upTo)) {
+  for (const entry of entries()) {
     appendRange(missing, last + 1, entry.index - 1);
     last = entry.index;
     try {

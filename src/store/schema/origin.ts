@@ -92,3 +92,8 @@ export function startsHistory(origin: Origin | undefined): boolean {
 export function describeOrigin({ command, changes }: Origin): string[] {
   return [`written by etcdkit ${command}`, ...changes];
 }
+
+/** Returns why a derived backup cannot be combined with the files of the history that it left. */
+export function describeUnused(name: string, { command }: Origin): string {
+  return `${name} is not used: etcdkit ${command} started another history with it; restore it on its own`;
+}

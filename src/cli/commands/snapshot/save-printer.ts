@@ -25,7 +25,7 @@ export function saveText(report: SaveReport): string {
   const digest = Buffer.from(report.sha256).toString('hex');
   text += line('backup', `revision ${report.revision}, ${humanizeBytes(report.sizeBytes)}, verified in full`);
   text += line('SHA-256', digest);
-  return text + line('took', `${(report.tookMs / 1000).toFixed(1)}s`);
+  return text + line('verdict', report.summary) + line('took', `${(report.tookMs / 1000).toFixed(1)}s`);
 }
 
 function requestsText({ counts }: SaveReport): string {
@@ -38,6 +38,8 @@ export function saveEntry(report: SaveReport): ReportEntry {
   return [
     { json: 'path', field: 'Path', column: 'path', value: report.path },
     { json: 'output', field: 'Output', column: 'output', value: report.output },
+    { json: 'verdict', field: 'Verdict', value: report.verdict },
+    { json: 'limits', value: report.limits },
     { json: 'base', field: 'Base', value: report.base },
     { json: 'warnings', value: report.warnings },
     { json: 'databaseIndex', field: 'Database index', column: 'database at', value: from },

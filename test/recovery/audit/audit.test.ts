@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../src/input/context.ts';
-import { recover, type RecoverReport } from '../../src/ops/recover.ts';
-import { filesIn } from '../check/directories.ts';
-import { mapDatabase } from '../fuzz/database-map.ts';
-import { put, remove } from '../store/apply/state-machine.ts';
-import { sealed } from '../store/database-builder.ts';
-import { fixture } from '../support/fixtures.ts';
-import { copyFixture } from '../support/member-copy.ts';
-import { scratch } from '../support/scratch.ts';
-import { type Request, SimulatedMember, walPath } from '../support/simulated-member.ts';
-import { compact, puts } from '../support/workloads.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { recover, type RecoverReport } from '../../../src/ops/recover.ts';
+import { filesIn } from '../../check/directories.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
+import { put, remove } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { fixture } from '../../support/fixtures.ts';
+import { copyFixture } from '../../support/member-copy.ts';
+import { scratch } from '../../support/scratch.ts';
+import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { compact, puts } from '../../support/workloads.ts';
 
 /** Makes the plan in both orders of the inputs. */
 async function plan(...inputs: string[]): Promise<RecoverReport> {
@@ -24,11 +24,10 @@ async function plan(...inputs: string[]): Promise<RecoverReport> {
 }
 
 async function assertDoubted(pattern: RegExp, ...inputs: string[]): Promise<void> {
-  const { losses } = await plan(...inputs);
-  assert.match(
-    losses.flatMap(({ kind, message }) => (kind === 'history' ? message : [])).join('\n'),
-    pattern,
-  );
+  const { verdict, losses } = await plan(...inputs);
+  assert.equal(verdict, 'PARTIAL');
+  assert.match(losses.map(({ message }) => message).join('
+'), pattern);
 }
 
 async function assertProven(...inputs: string[]): Promise<void> {
@@ -77,7 +76,7 @@ test('applies a WAL to a compacted backup without doubt only if it wrote the las
   const backup = await backupOf(t, own);
   for (const member of [own, other]) member.apply(...puts(3));
   await assertProven(backup, await walOf(own, 15));
-  await assertDoubted(/may mix two histories/, backup, await walOf(other, 15));
+  await assertDoubted(/does not provably follow/, backup, await walOf(other, 15));
 });
 
 test('does not take a deletion alone as proof', async (t) => {
@@ -86,19 +85,19 @@ test('does not take a deletion alone as proof', async (t) => {
   const backup = await backupOf(t, own);
   for (const member of [own, other]) member.apply(...puts(3));
   await assertProven(backup, await walOf(own, 15));
-  await assertDoubted(/may mix two histories/, backup, await walOf(other, 15));
+  await assertDoubted(/does not provably follow/, backup, await walOf(other, 15));
 });
 
 test('does not dismiss a backup of another history as damaged', async (t) => {
   const backup = await backupOf(t, await branch(t, 'a', 5));
-  await assertDoubted(/backup.db differs/, backup, await walOf(await branch(t, 'b', 20)));
+  await assertDoubted(/backup.db differs in/, backup, await walOf(await branch(t, 'b', 20)));
 });
 
 test('does not drop a member in favor of a backup of another history', async (t) => {
   const [own, other] = [await branch(t, 'a', 3), await branch(t, 'b', 20)];
   own.apply(put('fork0', 'last'));
   other.apply(compact(other.revision));
-  await assertDoubted(/may hold later writes/, await own.directory(), await backupOf(t, other));
+  await assertDoubted(/differs in 1 key/, await own.directory(), await backupOf(t, other));
 });
 
 test('accepts a stale directory beside a later backup', async (t) => {
@@ -107,28 +106,25 @@ test('accepts a stale directory beside a later backup', async (t) => {
   member.apply(...puts(2));
   const stale = [await member.directory(), await member.directory({ database })];
   member.apply(...puts(5));
-  for (const dataDir of stale) await assertProven(dataDir, await backupOf(t, member));
+  for (const dataDir of stale) {
+    const { verdict, limits } = await plan(dataDir, await backupOf(t, member));
+    assert.deepEqual([verdict, limits], ['CONSISTENT', ['no WAL reaches its last entry']]);
+  }
 });
 
-test('names an old backup whose history was compacted away', async (t) => {
+test('accepts an old backup whose history was compacted away', async (t) => {
   const member = await branch(t, 'a', 3);
   const backup = await backupOf(t, member);
   member.apply(...writes('b', 20), compact(30));
   await assertProven(await member.directory(), backup);
-  const { verdict, warnings } = await plan(await member.directory({ firstIndex: 25 }), backup);
-  assert.equal(verdict, 'COMPLETE');
-  assert.deepEqual(warnings, [`not used, and not provably from the same history as the result: ${backup}`]);
+  await assertProven(await member.directory({ firstIndex: 25 }), backup);
 });
 
 test('compares every backup with the result', async (t) => {
   const member = await branch(t, 'a', 10);
   const backups = [await backupOf(t, member), await backupOf(t, member)];
-  await assertDoubted(
-    /differs/,
-    await member.directory(),
-    ...backups,
-    await backupOf(t, await branch(t, 'b', 3)),
-  );
+  const inputs = [await member.directory(), ...backups, await backupOf(t, await branch(t, 'b', 3))];
+  await assert.rejects(plan(...inputs), { code: 'agreement.cluster', hint: /etcdkit recover .*, or etcdkit recover / });
 });
 
 test('refuses an older backup of another cluster if the member was never restored', async (t) => {
@@ -145,18 +141,20 @@ test('reports a backup of another history that fills a hole', async (t) => {
   const database = await (await start('a', 60)).commit();
   const { page } = mapDatabase(database).records.find(({ main }) => main === 202)!;
   const damaged = fileOf(t, database.fill(0, page * 4096, (page + 1) * 4096));
-  await assertDoubted(/differs/, damaged, await backupOf(t, await start('b', 30)));
+  const { verdict, affected } = await plan(damaged, await backupOf(t, await start('b', 30)));
+  assert.deepEqual([verdict, affected.some(({ doubt }) => doubt === 'conflict')], ['PARTIAL', true]);
 });
 
-test('does not count a second copy of one WAL as a second member', async (t) => {
+test('does not let old copies of a WAL prove its lost end', async (t) => {
   const member = await branch(t, 'a', 10);
   const cut = await member.directory({ cuts: [20] });
   const segment = filesIn(walPath(cut)).paths.toSorted().at(-1)!;
   truncateSync(segment, readFileSync(segment).indexOf('a9'));
   rmSync(join(cut, 'member', 'snap', 'db'));
   const copies = [await member.directory({ lastIndex: 21 }), await member.directory({ lastIndex: 21 })];
-  const { losses } = await plan(cut, ...copies.map(walPath));
-  assert.match(losses.map(({ message }) => message).join(), /is truncated/);
+  const { verdict, limits } = await plan(cut, ...copies.map(walPath));
+  assert.equal(verdict, 'CONSISTENT');
+  assert.match(limits.join(), /is truncated/);
 });
 
 test('refuses one separate WAL for several data directories', async (t) => {
