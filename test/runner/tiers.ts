@@ -137,7 +137,7 @@ export const GATE = [
   ),
   ...within(
     'fuzz',
-    'known-damage level-damage log-damage log-reading pages-damage recover report-secrets services',
+    'known-damage level-damage log-damage log-reading pages-damage recover report-secrets services simulation',
   ),
   ...within('crash', 'backend-faults backend-power faults level-rebuild log-faults log-power power'),
   ...within('crash', 'cases guarantees'),
@@ -152,7 +152,7 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
     ...within('oracle', 'disasters migrate api restore defrag take-over edit'),
     'cli/golden',
     ...within('crash', 'log-faults faults log-power backend-faults backend-power level-rebuild'),
-    ...within('fuzz', 'bundle-verdicts recover advice'),
+    ...within('fuzz', 'simulation bundle-verdicts recover advice'),
     ...[
       'check/*',
       'server/transport/*',

@@ -5,7 +5,7 @@ import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { latin1 } from '../../src/bytes/memory/order.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
-import { encodeMember, type Member } from '../../src/format/proto/member-json.ts';
+import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
@@ -22,6 +22,11 @@ import { appendTo } from './member-copy.ts';
 import { scratch } from './scratch.ts';
 
 export type Request = MessageInit<InternalRaftRequest>;
+
+/** The part of a test context that closes a member. */
+export interface Scope {
+  after(run: () => unknown): void;
+}
 
 interface DirectoryOptions {
   /** Content of `member/snap/db`; the current state by default. */
@@ -50,23 +55,30 @@ export class SimulatedMember {
   readonly #id: bigint;
   #directoryCount = 0;
 
-  private constructor(folder: string, backend: BoltBackend, member: Member) {
+  private constructor(folder: string, backend: BoltBackend, id: bigint) {
     this.#folder = folder;
-    this.#id = member.id;
+    this.#id = id;
     this.backend = backend;
     this.applier = new Applier(backend, new MvccStore(backend), { hasTerm: true });
     backend.put('meta', text('storageVersion'), text('3.6.0'));
-    const addition = confChange.encode({ nodeId: member.id, context: encodeMember(member) });
-    this.applier.apply(this.append(addition, ENTRY_TYPE.confChange));
-    this.apply({ clusterVersionSet: { ver: '3.6.0' } });
   }
 
   /** Starts a cluster of one member. The first request becomes entry 3. */
-  static async start(t: { after(run: () => unknown): void }, member = MEMBER): Promise<SimulatedMember> {
+  static async start(t: Scope, member = MEMBER): Promise<SimulatedMember> {
+    const started = await SimulatedMember.open(t, member.id);
+    const addition = confChange.encode({ nodeId: member.id, context: encodeMember(member) });
+    started.applier.apply(started.append(addition, ENTRY_TYPE.confChange));
+    started.apply({ clusterVersionSet: { ver: '3.6.0' } });
+    return started;
+  }
+
+  /** Opens a member without entries, on a copy of `database` or on an empty database. */
+  static async open(t: Scope, id: bigint, database?: Uint8Array): Promise<SimulatedMember> {
     const folder = scratch(t);
-    const backend = await BoltBackend.open(UNSYNCED_DISK, join(folder, 'db'), { isNew: true });
+    if (database) writeFileSync(join(folder, 'db'), database);
+    const backend = await BoltBackend.open(UNSYNCED_DISK, join(folder, 'db'), { isNew: !database });
     t.after(() => backend.close());
-    return new SimulatedMember(folder, backend, member);
+    return new SimulatedMember(folder, backend, id);
   }
 
   get lastIndex(): number {

@@ -1,0 +1,139 @@
+/**
+ * Decides whether one of the two assumptions of `recover` excuses a wrong result. It uses the known damage, and never
+ * the report.
+ */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { verify } from '../../../src/check/verify.ts';
+import { keyValue } from '../../../src/format/proto/mvccpb.ts';
+import { BUCKETS } from '../../../src/store/schema/buckets.ts';
+import { damagedBytes, hasDamage, type Input, isDamaged, PAGE_SIZE, type SimulatedFile } from './files.ts';
+import type { Recovery } from './recovery.ts';
+import { newestOf, type TrueEntry, viewOf } from './state.ts';
+
+const segmentsOf = ({ files }: Input): SimulatedFile[] => files.filter(({ kind }) => kind === 'segment');
+
+/** Returns the entries whose records have survived. */
+function survivingEntries(segment: SimulatedFile): TrueEntry[] {
+  const content = damagedBytes(segment);
+  return segment.records!.flatMap(({ start, end, entry }) =>
+    entry && content?.subarray(start, end).equals(segment.bytes.subarray(start, end)) ? entry : [],
+  );
+}
+
+/** Returns whether the WAL ends as a stop or a torn write can leave it, whatever it has lost. */
+export function endsCleanly(input: Input): boolean {
+  const segment = segmentsOf(input).findLast((file) => !hasDamage(file, 'missing'));
+  if (!segment) return false;
+  const content = damagedBytes(segment)!;
+  const records = segment.records!;
+  const last = records.findLastIndex(({ start, end }) =>
+    content.subarray(start, end).equals(segment.bytes.subarray(start, end)),
+  );
+  const end = records[last]?.end ?? 0;
+  if (hasDamage(segment, 'cut')) return content.length === end && end > 0;
+  return (
+    end > 0 &&
+    !segment.damage?.some(({ kind, offset }) => kind === 'flipped' && content[offset] !== 0 && offset >= end)
+  );
+}
+
+/** Returns the committed entries that intact records and undamaged files show. */
+export function shownEntries(input: Input, committed: ReadonlySet<TrueEntry>): TrueEntry[] {
+  if (input.lossyState) return [];
+  const entries = input.files.flatMap((file) => {
+    if (file.records) return survivingEntries(file);
+    return file.entry && !isDamaged(file) ? file.entry : [];
+  });
+  return entries.filter((entry) => committed.has(entry));
+}
+
+/** Returns the newest committed entry that the input holds, or whose loss it shows. */
+export function reachOf(input: Input, committed: ReadonlySet<TrueEntry>): TrueEntry | undefined {
+  const isRolledBack = input.files[0]!.damage?.some(
+    ({ kind, offset }) => kind === 'stale' && offset < 2 * PAGE_SIZE,
+  );
+  if (input.kind !== 'directory') return input.kind === 'database' && isRolledBack ? undefined : input.last;
+  if (endsCleanly(input)) return newestOf(shownEntries(input, committed));
+  let entry: TrueEntry | undefined = input.last;
+  while (entry && !committed.has(entry)) entry = entry.parent;
+  return entry;
+}
+
+/** Returns whether the WALs of a majority end cleanly, and no input shows an entry after `entry`. */
+export function seemsToEndAt(
+  entry: TrueEntry,
+  inputs: readonly Input[],
+  committed: ReadonlySet<TrueEntry>,
+): boolean {
+  const ids = new Set(inputs.filter(endsCleanly).map(({ memberId }) => memberId));
+  const newest = newestOf(inputs.flatMap((input) => shownEntries(input, committed)));
+  const hasMajority = entry.voters.filter((id) => ids.has(id)).length > entry.voters.length / 2;
+  return hasMajority && (newest?.serial ?? 0) <= entry.serial;
+}
+
+/**
+ * Returns whether damage has changed rows that no checksum and no second copy cover, in a database that still passes
+ * its own checks. With `isCopyIgnored`, second copies do not count.
+ */
+export async function hasSilentDamage({ folder, inputs }: Recovery, isCopyIgnored = false): Promise<boolean> {
+  for (const file of inputs.flatMap(({ files }) => files)) {
+    if (file.kind !== 'database' || hasDamage(file, 'missing')) continue;
+    for (const damage of file.damage ?? []) {
+      if (damage.kind === 'cut' || damage.offset < 2 * PAGE_SIZE) continue;
+      const content = damagedBytes({ ...file, damage: [damage] })!;
+      const path = join(folder, 'probe.db');
+      writeFileSync(path, content);
+      const { findings } = await verify(path, {});
+      if (findings.some(({ severity }) => severity !== 'note')) continue;
+      const [before, after] = [rowsOf(file.bytes), rowsOf(content)];
+      const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
+        (name) => before.get(name) !== after.get(name),
+      );
+      const isCovered = (name: string): boolean =>
+        name.startsWith('key/') &&
+        hasSecondCopy({ was: before.get(name), is: after.get(name), file }, inputs);
+      if (changed.some((name) => isCopyIgnored || !isCovered(name))) return true;
+    }
+  }
+  return false;
+}
+
+function rowsOf(file: Uint8Array): Map<string, string> {
+  const view = viewOf(file);
+  const rows = BUCKETS.flatMap((bucket) =>
+    Array.from(view.scan(bucket), ({ key, value }) => [`${bucket}/${latin1(key)}`, latin1(value)] as const),
+  );
+  return new Map(rows);
+}
+
+interface ChangedRecord {
+  was: string | undefined;
+  is: string | undefined;
+  file: SimulatedFile;
+}
+
+/** Returns whether an undamaged database has the live record, or a WAL has the write of its lost or changed value. */
+function hasSecondCopy({ was, is, file }: ChangedRecord, inputs: readonly Input[]): boolean {
+  if (was === undefined) return false;
+  const record = keyValue.decode(Buffer.from(was, 'latin1'));
+  const key = latin1(record.key);
+  const live = file.entry?.state.keys.get(key);
+  if (!live?.startsWith(`${record.modRevision},`)) return false;
+  const start = was.indexOf(latin1(record.value));
+  const frameOf = (row: string): string => row.slice(0, start) + row.slice(start + record.value.length);
+  const isInValue = is === undefined || frameOf(is) === frameOf(was);
+  const isWrite = ({ state, parent }: TrueEntry): boolean =>
+    state.keys.get(key) === live && parent?.state.keys.get(key) !== live;
+  return inputs.some(
+    ({ kind, files }) =>
+      kind !== 'result' &&
+      kind !== 'edited' &&
+      files.some((other) => {
+        if (isDamaged(other) || other.kind === 'snapshot') return false;
+        if (other.records) return isInValue && survivingEntries(other).some(isWrite);
+        return other.entry?.history === file.entry!.history && other.entry.state.keys.get(key) === live;
+      }),
+  );
+}

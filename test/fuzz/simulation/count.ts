@@ -1,0 +1,15 @@
+/**
+ * Runs tries without stopping at a fault, and prints the counts by class. With a class, it also prints each such try.
+ *
+ *     node dist/test/fuzz/simulation/count.js [COUNT] [CLASS]
+ */
+import { ONLY_TRY, runTries, Tally } from './tries.ts';
+
+const [count = '500', shownKind] = process.argv.slice(2);
+const tally = new Tally();
+for await (const report of runTries(Number(count))) {
+  tally.add(report);
+  const isShown = report.faults.some(({ kind, excuse }) => kind === shownKind && !excuse);
+  if (isShown || ONLY_TRY !== undefined) console.log(`${report.describe()}\n`);
+}
+console.log(tally.lines().join('\n'));

@@ -1,0 +1,198 @@
+/** Judges one recovery against the true history. */
+import { ToolError } from '../../../src/errors.ts';
+import { hasSilentDamage, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
+import type { Moment } from './cluster.ts';
+import { hasDamage, type Input, isIntact } from './files.ts';
+import { outcomeOf, type Recovery, type Result } from './recovery.ts';
+import { ancestorsOf, isSameState, newestOf, type TrueEntry } from './state.ts';
+
+/** A broken promise. `excuse` names the assumption that exempts it. */
+export interface Fault {
+  kind: string;
+  detail: string;
+  excuse?: 'unprotected-bytes' | 'clean-end' | undefined;
+}
+
+/** A key whose record in the result is not the true one. */
+interface WrongKey {
+  /** Whether the key is absent, or has a record that it once had. */
+  isGenuine: boolean;
+  /** Whether the result ends before the last change of the key. */
+  isChangedLater: boolean;
+}
+
+/**
+ * The wrong keys that each kind of loss covers. A loss also covers a genuine record whose last change is among its
+ * `revisions`. A kind without a row covers nothing else.
+ */
+const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
+  values: () => true,
+  history: ({ isGenuine }) => isGenuine,
+  'later-writes': ({ isGenuine, isChangedLater }) => isGenuine && isChangedLater,
+  uncommitted: ({ isGenuine, isChangedLater }) => isGenuine && isChangedLater,
+};
+
+export async function judge(recovery: Recovery, moment: Moment): Promise<Fault[]> {
+  const { result, error } = recovery;
+  const faults: Fault[] = [];
+  if (recovery.hasChangedInput) faults.push({ kind: 'changed-input', detail: 'an input has changed' });
+  if (!result && !(error instanceof ToolError)) faults.push({ kind: 'crash', detail: String(error) });
+  if ((!result || result.verdict === 'PARTIAL') && mustSucceed(recovery))
+    faults.push({
+      kind: 'too-strict',
+      detail: `${outcomeOf(recovery)}, although the newest input is undamaged`,
+    });
+  if (!result) return faults;
+  const fault = (result.verdict === 'PARTIAL' ? judgePartial : judgeSuccess)(recovery, result, moment);
+  if (fault && !fault.excuse && (await hasSilentDamage(recovery))) fault.excuse = 'unprotected-bytes';
+  return fault ? [...faults, fault] : faults;
+}
+
+/** Returns the entries of the inputs that are not committed, and the states of edited backups. */
+export function uncommittedIn(inputs: readonly Input[], { committed }: Moment): TrueEntry[] {
+  const entries = inputs.flatMap(({ last, files }) => [
+    ...ancestorsOf(last),
+    ...files.flatMap(({ records = [] }) => records.flatMap(({ entry }) => entry ?? [])),
+  ]);
+  return [...new Set(entries)].filter((entry) => !committed.has(entry));
+}
+
+/** Returns the entries whose state is that of the result. */
+export function matchesOf(
+  { inputs, options }: Recovery,
+  { state, report }: Result,
+  moment: Moment,
+): TrueEntry[] {
+  const isEdit = ({ index, parent }: TrueEntry): boolean => index === parent?.index;
+  const others = uncommittedIn(inputs, moment).filter((entry) => options.keepsTail || isEdit(entry));
+  // A rollback cannot restore leases, users and roles.
+  const isRolledBack = options.until !== undefined && report.base.revision > report.revision;
+  return [...moment.committed, ...others].filter((entry) =>
+    isSameState(entry.state, isRolledBack ? { ...state, bucketsHash: entry.state.bucketsHash } : state),
+  );
+}
+
+function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault | undefined {
+  const { inputs, options } = recovery;
+  const { committed, acknowledged } = moment;
+  const { verdict, state } = result;
+  const matches = matchesOf(recovery, result, moment);
+  const newest = newestOf(matches);
+  if (!newest) {
+    const isInherited = inputs.some(({ lossyState }) => lossyState);
+    const kind = isInherited ? 'false-state-from-lossy-result' : 'false-state';
+    return { kind, detail: `${verdict}, but ${describeDifference(result, moment)}` };
+  }
+  const { until } = options;
+  if (until) {
+    const distanceOf = (entry: TrueEntry): number =>
+      'index' in until ? entry.index - until.index : entry.state.revision - until.revision;
+    const isRight = matches.some((entry) =>
+      verdict === 'COMPLETE' ? distanceOf(entry) === 0 : distanceOf(entry) <= 0,
+    );
+    return isRight ? undefined : { kind: 'wrong-point', detail: `${verdict} at entry ${newest.index}` };
+  }
+  const end = `the result ends at entry ${newest.index} of history ${newest.history}, revision ${state.revision}`;
+  if (verdict === 'CONSISTENT') {
+    const later = inputs
+      .flatMap((input) => shownEntries(input, committed))
+      .find((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
+    return later && { kind: 'ignored-later-input', detail: `${end}, but an input has entry ${later.index}` };
+  }
+  const reached = newestOf(matches.filter((entry) => committed.has(entry)));
+  if (!reached) return { kind: 'complete-uncommitted', detail: `${end}, which is not committed` };
+  if (reached.serial >= acknowledged.serial) return undefined;
+  const isExcused = matches.some((entry) =>
+    seemsToEndAt({ ...entry, serial: reached.serial }, inputs, committed),
+  );
+  return {
+    kind: 'complete-lacks-write',
+    detail: `${end}, but entry ${acknowledged.index} of history ${acknowledged.history} was acknowledged`,
+    excuse: isExcused ? 'clean-end' : undefined,
+  };
+}
+
+function describeDifference({ state }: Result, { committed }: Moment): string {
+  const nearest = newestOf([...committed].filter((entry) => entry.state.revision === state.revision));
+  if (!nearest) return `revision ${state.revision} was never committed`;
+  const names = new Set([...state.keys.keys(), ...nearest.state.keys.keys()]);
+  const wrong = [...names].filter((key) => state.keys.get(key) !== nearest.state.keys.get(key));
+  return `revision ${state.revision} had other ${wrong.length > 0 ? `keys: ${wrong.join(' ')}` : 'leases, users or roles'}`;
+}
+
+/** Compares the keys with the newest state that the inputs reach. Any one of their histories may be the target. */
+function judgePartial(recovery: Recovery, result: Result, moment: Moment): Fault | undefined {
+  const reaches = recovery.inputs.flatMap((input) => reachOf(input, moment.committed) ?? []);
+  const targets = reaches.filter(
+    (entry) => !reaches.some(({ history, serial }) => history === entry.history && serial > entry.serial),
+  );
+  const lists = targets.map((target) => unreportedKeys(target, { recovery, result, moment }));
+  const [fewest = []] = lists.sort((a, b) => a.length - b.length);
+  return fewest.length > 0 ? { kind: 'unreported-key', detail: fewest.join('; ') } : undefined;
+}
+
+interface Judged {
+  recovery: Recovery;
+  result: Result;
+  moment: Moment;
+}
+
+function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged): string[] {
+  const { inputs, options } = recovery;
+  const { until } = options;
+  const isPast = ({ index, state }: TrueEntry): boolean =>
+    until !== undefined && ('index' in until ? index > until.index : state.revision > until.revision);
+  const lineage = ancestorsOf(reach);
+  const chain = lineage.slice(lineage.findIndex((entry) => !isPast(entry)));
+  const target = chain[0]!;
+  const known = [...moment.committed, ...uncommittedIn(inputs, moment)];
+  const accepted = known.filter(
+    (entry) =>
+      !isPast(entry) &&
+      (entry.serial >= target.serial || (options.keepsTail && !moment.committed.has(entry))),
+  );
+  const { state, report } = result;
+  return [...new Set([...state.keys.keys(), ...target.state.keys.keys()])].flatMap((key) => {
+    const [found, truth] = [state.keys.get(key), target.state.keys.get(key)];
+    const hasFound = (entry: TrueEntry): boolean => entry.state.keys.get(key) === found;
+    if (found === truth || result.names(key)) return [];
+    if (
+      accepted.some(
+        (entry) => hasFound(entry) && entry.state.revision <= Math.max(state.revision, target.state.revision),
+      )
+    )
+      return [];
+    // The report of the earlier result has accounted for its keys.
+    if (inputs.some(({ lossyState }) => lossyState && lossyState.keys.get(key) === found)) return [];
+    const changedAt = chain.find((entry) => entry.parent?.state.keys.get(key) !== truth)?.state.revision ?? 0;
+    const wrong = {
+      isGenuine: found === undefined || known.some(hasFound),
+      isChangedLater: changedAt > state.revision,
+    };
+    const isCovered = report.losses.some(
+      ({ kind, revisions = [] }) =>
+        COVERAGE[kind]?.(wrong) ||
+        (wrong.isGenuine && revisions.some(({ first, last }) => first <= changedAt && changedAt <= last)),
+    );
+    const show = (record = 'absent'): string => record.slice(0, 24);
+    return isCovered ? [] : `${key} is ${show(found)}, but ${show(truth)} since revision ${changedAt}`;
+  });
+}
+
+/** Returns whether the newest input is undamaged, and the others are readable and do not contradict it. */
+function mustSucceed({ inputs, options }: Recovery): boolean {
+  const last = newestOf(inputs.map((input) => input.last))!;
+  const newest = inputs.filter((input) => input.last === last);
+  if (options.until || !newest.every(isIntact)) return false;
+  const lineage = new Set(ancestorsOf(last));
+  const directory = newest.find(({ kind }) => kind === 'directory');
+  const commit = Math.max(...newest.map((input) => input.commit ?? input.last.index));
+  if (commit < last.index && !options.keepsTail) return false;
+  return inputs.every((input) => {
+    if (input.kind === 'edited' || input.lossyState || input.last.history !== last.history) return false;
+    const isOverwritten = directory !== undefined && input.last.index <= commit;
+    const isOldBackup =
+      directory !== undefined && input.kind === 'backup' && !hasDamage(input.files[0]!, 'flipped', 'stale');
+    return (lineage.has(input.last) || isOverwritten) && (isIntact(input) || isOldBackup);
+  });
+}

@@ -1,0 +1,103 @@
+/** Runs numbered tries. A try depends only on the seed and its number. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { randomFor } from '../../support/mutate.ts';
+import { SEED } from '../../support/tier.ts';
+import type { Moment } from './cluster.ts';
+import { drawInputs, drawOptions } from './draw.ts';
+import { drawHistory } from './history.ts';
+import { type Fault, judge } from './judge.ts';
+import { PROPERTIES, resultAsInput, type Try } from './properties.ts';
+import { describeRecovery, outcomeOf, type Recovery, runRecovery } from './recovery.ts';
+
+export interface TryReport {
+  number: number;
+  /** The verdict or error code of the drawn inputs. */
+  outcome: string;
+  recoveryCount: number;
+  faults: Fault[];
+  /** Returns all that is needed to understand and repeat the try. */
+  describe(): string;
+}
+
+const TRIES_PER_HISTORY = 25;
+
+/** The try that `ETCDKIT_TRY` selects. It runs alone and keeps its files. */
+export const ONLY_TRY = process.env['ETCDKIT_TRY'] ? Number(process.env['ETCDKIT_TRY']) : undefined;
+
+/** Yields the reports of the first `count` tries, or that of `ONLY_TRY`. */
+export async function* runTries(count: number): AsyncGenerator<TryReport> {
+  const [first, end] = ONLY_TRY === undefined ? [0, count] : [ONLY_TRY, ONLY_TRY + 1];
+  let moments: Moment[] = [];
+  for (let number = first; number < end; number++) {
+    if (number === first || number % TRIES_PER_HISTORY === 0)
+      moments = await drawHistory(randomFor(SEED, 0, Math.floor(number / TRIES_PER_HISTORY)));
+    const folder = mkdtempSync(join(tmpdir(), `etcdkit-try-${number}-`));
+    try {
+      yield await runTry(number, moments, folder);
+    } finally {
+      if (ONLY_TRY === undefined) rmSync(folder, { recursive: true, force: true });
+    }
+  }
+}
+
+async function runTry(number: number, moments: readonly Moment[], folder: string): Promise<TryReport> {
+  const random = randomFor(SEED, 1, number);
+  const moment = random.pick(moments);
+  const recoveries: Recovery[] = [];
+  const faults: Fault[] = [];
+  const run: Try['run'] = async (inputs, options) => {
+    const name = `run-${recoveries.length}`;
+    const recovery = await runRecovery(join(folder, name), inputs, options);
+    recoveries.push(recovery);
+    for (const fault of await judge(recovery, moment))
+      faults.push({ ...fault, detail: `${name}: ${fault.detail}` });
+    return recovery;
+  };
+  const inputs = drawInputs(random, moment);
+  const options = drawOptions(random, moment);
+  const property = random.pick(PROPERTIES);
+  if (random.chance(0.1)) {
+    const earlier = resultAsInput(await run(drawInputs(random, moment), { keepsTail: false }), moment);
+    // A result that is already wrong would be blamed twice.
+    if (earlier && faults.length === 0)
+      inputs.splice(random.below(inputs.length + 1), random.below(2), earlier);
+  }
+  const recovery = await run(inputs, options);
+  const broken = await property(recovery, { random, moment, run });
+  if (broken) faults.push(broken);
+  const describe = (): string =>
+    [
+      `seed ${SEED}, try ${number}; to repeat it and keep its files: ETCDKIT_SEED=${SEED} ETCDKIT_TRY=${number}`,
+      ...faults.map(
+        ({ kind, detail, excuse }) => `${kind}${excuse ? ` (exempt: ${excuse})` : ''}: ${detail}`,
+      ),
+      `steps (term/index revision):\n  ${moment.steps.join('\n  ')}`,
+      ...recoveries.map(describeRecovery),
+    ].join('\n');
+  return { number, outcome: outcomeOf(recovery), recoveryCount: recoveries.length, faults, describe };
+}
+
+/** The numbers of the tries, by outcome and by class of fault. */
+export class Tally {
+  readonly #tries = new Map<string, number[]>();
+
+  add({ number, outcome, faults }: TryReport): void {
+    const classes = faults.map(({ kind, excuse }) =>
+      excuse ? `exempt ${excuse}: ${kind}` : `FAULT ${kind}`,
+    );
+    for (const name of new Set([`outcome ${outcome}`, ...classes])) {
+      if (!this.#tries.has(name)) this.#tries.set(name, []);
+      this.#tries.get(name)!.push(number);
+    }
+  }
+
+  /** Returns one line for each class, with its count and its first tries. */
+  lines(): string[] {
+    return [...this.#tries.keys()].sort().map((name) => {
+      const numbers = this.#tries.get(name)!;
+      return `${String(numbers.length).padStart(6)}  ${name}  (tries ${numbers.slice(0, 8).join(' ')})`;
+    });
+  }
+}
