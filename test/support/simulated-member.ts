@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { latin1 } from '../../src/bytes/memory/order.ts';
+import { Pacer } from '../../src/bytes/work/pacer.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
@@ -55,11 +56,11 @@ export class SimulatedMember {
   readonly #id: bigint;
   #directoryCount = 0;
 
-  private constructor(folder: string, backend: BoltBackend, id: bigint) {
+  private constructor(folder: string, backend: BoltBackend, keys: MvccStore, id: bigint) {
     this.#folder = folder;
     this.#id = id;
     this.backend = backend;
-    this.applier = new Applier(backend, new MvccStore(backend), { hasTerm: true });
+    this.applier = new Applier(backend, keys, { hasTerm: true });
     backend.put('meta', text('storageVersion'), text('3.6.0'));
   }
 
@@ -78,7 +79,7 @@ export class SimulatedMember {
     if (database) writeFileSync(join(folder, 'db'), database);
     const backend = await BoltBackend.open(UNSYNCED_DISK, join(folder, 'db'), { isNew: !database });
     t.after(() => backend.close());
-    return new SimulatedMember(folder, backend, id);
+    return new SimulatedMember(folder, backend, await MvccStore.open(backend, new Pacer()), id);
   }
 
   get lastIndex(): number {

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ascending } from '../../../src/bytes/memory/order.ts';
+import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import { clusterId, formatId, memberId } from '../../../src/format/ids.ts';
 import { encodeConfState, encodeMember, type Member } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
@@ -90,7 +91,7 @@ export class SimulatedCluster {
     const database = from && (await this.#restoredDatabase(from.backup, planned));
     this.#base = database ? viewOf(database) : EMPTY;
     this.#term = 1;
-    this.#rewind([]);
+    await this.#rewind([]);
     for (const member of planned) this.#proposeChange(CONF_CHANGE_TYPE.addNode, member);
     this.#entries[0]!.parent = from?.backup.last;
     const ids = { clusterId: clusterId(planned.map(({ id }) => id)) };
@@ -106,7 +107,7 @@ export class SimulatedCluster {
     this.note(
       from ? `restore ${size} members with ${token} token from ${from.backup.label}` : `start ${size}`,
     );
-    this.elect();
+    await this.elect();
     for (const member of this.members) this.#publish(member);
     if (!from) this.propose({ clusterVersionSet: { ver: '3.6.0' } });
     this.commit();
@@ -135,10 +136,10 @@ export class SimulatedCluster {
   }
 
   /** Elects a running member. The running members must have the same entries; other proposals are dropped. */
-  elect(): void {
+  async elect(): Promise<void> {
     const leader = this.#random.pick(this.running);
     this.members = [leader, ...this.members.filter((member) => member !== leader)];
-    if (leader.entries.length < this.#entries.length) this.#rewind(leader.entries);
+    if (leader.entries.length < this.#entries.length) await this.#rewind(leader.entries);
     this.#term++;
     for (const member of this.running) {
       Object.assign(member.hardState, { term: this.#term, vote: leader.identity.id });
@@ -181,19 +182,19 @@ export class SimulatedCluster {
   }
 
   /** Starts `survivor` with `--force-new-cluster`. The entries that it lacks or has not committed are dropped. */
-  forceNewCluster(survivor: RaftMember): void {
+  async forceNewCluster(survivor: RaftMember): Promise<void> {
     const others = this.members.filter((member) => member !== survivor);
     for (const member of this.members) this.archive.push(member.directory('before --force-new-cluster'));
     this.#history = this.#historyCount++;
     this.#term = survivor.hardState.term;
-    this.#rewind(survivor.entries.slice(0, survivor.hardState.commit));
+    await this.#rewind(survivor.entries.slice(0, survivor.hardState.commit));
     const removed = this.#applier.cluster.members().filter(({ id }) => id !== survivor.identity.id);
     for (const member of removed) this.#proposeChange(CONF_CHANGE_TYPE.removeNode, member);
     this.members = [survivor];
     survivor.isRunning = true;
     this.commit();
     this.note(`--force-new-cluster on ${survivor.identity.name}, without ${others.length} members`);
-    this.elect();
+    await this.elect();
     this.#publish(survivor);
     this.commit();
   }
@@ -278,10 +279,10 @@ export class SimulatedCluster {
   }
 
   /** Makes `entries` those of the leader, and computes their state again. */
-  #rewind(entries: readonly TrueEntry[]): void {
+  async #rewind(entries: readonly TrueEntry[]): Promise<void> {
     this.#entries = [...entries];
     this.#rows = new Overlay(this.#base);
-    this.#applier = new Applier(this.#rows, new MvccStore(this.#rows), { hasTerm: true });
+    this.#applier = new Applier(this.#rows, await MvccStore.open(this.#rows, new Pacer()), { hasTerm: true });
     for (const entry of entries.slice(this.#applier.consistentIndex))
       this.#applier.apply(entry).compaction?.finish();
   }

@@ -87,14 +87,14 @@ const STEPS = {
   },
   kill: (cluster) => void cluster.capture('killed'),
   /** Writes entries to some members. If those are a minority, they may fail and have their entries overwritten. */
-  tail(cluster, random) {
+  async tail(cluster, random) {
     const holders = cluster.running.slice(0, 1 + random.below(cluster.running.length));
     for (let count = 1 + random.below(4); count > 0; count--) cluster.propose();
     cluster.replicate(holders);
     cluster.capture(`killed with a tail on ${holders.map(({ identity }) => identity.name).join()}`);
     if (holders.length > spareCount(cluster)) return cluster.commit();
     for (const member of holders) member.isRunning = false;
-    cluster.elect();
+    await cluster.elect();
   },
   elect: (cluster) => cluster.elect(),
   async replace(cluster, random) {
@@ -111,7 +111,7 @@ const STEPS = {
     await cluster.start(size, { backup: random.pick(backups), hasNewToken: random.chance(0.5) });
   },
   async force(cluster, random) {
-    cluster.forceNewCluster(random.pick(cluster.members));
+    await cluster.forceNewCluster(random.pick(cluster.members));
     if (random.chance(0.5)) for (let i = 0; i < 2; i++) await cluster.add();
   },
 } satisfies Record<string, Step>;
