@@ -15,17 +15,24 @@ import { isSameState } from './simulation/state.ts';
 import { ONLY_TRY, runTries, Tally } from './simulation/tries.ts';
 
 const TRY_COUNT = isFull ? 20_000 : 500;
+/** Tries in one test. The runner ends a process that is silent for too long. */
+const BATCH_SIZE = 500;
 const VERIFIED_HISTORY_COUNT = isFull ? 100 : 6;
 const NIGHT_COUNT = 14;
 
-test('keeps the promise of each verdict, and the five properties', async (t) => {
+describe('keeps the promise of each verdict, and the five properties', () => {
   const tally = new Tally();
-  for await (const report of runTries(TRY_COUNT)) {
-    tally.add(report);
-    if (report.faults.some(({ excuse }) => !excuse)) assert.fail(report.describe());
-    if (ONLY_TRY !== undefined) t.diagnostic(report.describe());
+  const end = ONLY_TRY === undefined ? TRY_COUNT : 1;
+  for (let start = 0; start < end; start += BATCH_SIZE) {
+    test(`in the tries from ${ONLY_TRY ?? start}`, async (t) => {
+      for await (const report of runTries(BATCH_SIZE, start)) {
+        tally.add(report);
+        if (report.faults.some(({ excuse }) => !excuse)) assert.fail(report.describe());
+        if (ONLY_TRY !== undefined) t.diagnostic(report.describe());
+      }
+      if (start + BATCH_SIZE >= end) for (const line of tally.lines()) t.diagnostic(line);
+    });
   }
-  for (const line of tally.lines()) t.diagnostic(line);
 });
 
 test('simulates files that are GOOD for verify', async (t) => {

@@ -8,35 +8,54 @@ import { latin1 } from '../../../src/bytes/memory/order.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { BUCKETS } from '../../../src/store/schema/buckets.ts';
-import { damagedBytes, hasDamage, type Input, isDamaged, PAGE_SIZE, type SimulatedFile } from './files.ts';
+import {
+  damagedBytes,
+  hasDamage,
+  type Input,
+  isDamaged,
+  PAGE_SIZE,
+  type RecordSpan,
+  type SimulatedFile,
+} from './files.ts';
 import type { Recovery } from './recovery.ts';
 import { newestOf, type TrueEntry, viewOf } from './state.ts';
 
 const segmentsOf = ({ files }: Input): SimulatedFile[] => files.filter(({ kind }) => kind === 'segment');
 
-/** Returns the entries whose records have survived. */
-function survivingEntries(segment: SimulatedFile): TrueEntry[] {
+/** Returns the records of a segment, and whether each has survived. */
+function recordsOf(segment: SimulatedFile): Array<RecordSpan & { isIntact: boolean }> {
   const content = damagedBytes(segment);
-  return segment.records!.flatMap(({ start, end, entry }) =>
-    entry && content?.subarray(start, end).equals(segment.bytes.subarray(start, end)) ? entry : [],
-  );
+  return segment.records!.map((record) => {
+    const { start, end } = record;
+    return {
+      ...record,
+      isIntact: content?.subarray(start, end).equals(segment.bytes.subarray(start, end)) === true,
+    };
+  });
+}
+
+function survivingEntries(segment: SimulatedFile): TrueEntry[] {
+  return recordsOf(segment).flatMap(({ entry, isIntact }) => (entry && isIntact ? entry : []));
 }
 
 /** Returns whether the WAL ends as a stop or a torn write can leave it, whatever it has lost. */
-export function endsCleanly(input: Input): boolean {
-  const segment = segmentsOf(input).findLast((file) => !hasDamage(file, 'missing'));
+function endsCleanly(input: Input): boolean {
+  const all = segmentsOf(input);
+  const segments = all.slice(0, all.findLastIndex((file) => !hasDamage(file, 'missing')) + 1);
+  const segment = segments.at(-1);
   if (!segment) return false;
+  const records = segments.flatMap(recordsOf);
+  const lastEntry = records.findLastIndex(({ entry, isIntact }) => entry && isIntact);
+  const lastIntact = records.findLastIndex(({ isIntact }) => isIntact);
+  if (records.slice(lastEntry + 1, lastIntact).some(({ entry }) => entry)) return false;
+  const end = recordsOf(segment).findLast(({ isIntact }) => isIntact)?.end;
+  if (end === undefined) return false;
   const content = damagedBytes(segment)!;
-  const records = segment.records!;
-  const last = records.findLastIndex(({ start, end }) =>
-    content.subarray(start, end).equals(segment.bytes.subarray(start, end)),
+  if (hasDamage(segment, 'cut')) return content.length === end;
+  const isTorn = segment.damage?.some(
+    ({ kind, offset, bytes }) => kind !== 'flipped' && offset + bytes.length > end,
   );
-  const end = records[last]?.end ?? 0;
-  if (hasDamage(segment, 'cut')) return content.length === end && end > 0;
-  return (
-    end > 0 &&
-    !segment.damage?.some(({ kind, offset }) => kind === 'flipped' && content[offset] !== 0 && offset >= end)
-  );
+  return end === content.length || isTorn === true;
 }
 
 /** Returns the committed entries that intact records and undamaged files show. */
@@ -51,6 +70,7 @@ export function shownEntries(input: Input, committed: ReadonlySet<TrueEntry>): T
 
 /** Returns the newest committed entry that the input holds, or whose loss it shows. */
 export function reachOf(input: Input, committed: ReadonlySet<TrueEntry>): TrueEntry | undefined {
+  if (input.lossyState) return undefined;
   const isRolledBack = input.files[0]!.damage?.some(
     ({ kind, offset }) => kind === 'stale' && offset < 2 * PAGE_SIZE,
   );
@@ -61,16 +81,22 @@ export function reachOf(input: Input, committed: ReadonlySet<TrueEntry>): TrueEn
   return entry;
 }
 
-/** Returns whether the WALs of a majority end cleanly, and no input shows an entry after `entry`. */
+/**
+ * Returns whether the WALs of a majority end cleanly without an entry after `entry`, and no input shows that such an
+ * entry is committed.
+ */
 export function seemsToEndAt(
   entry: TrueEntry,
   inputs: readonly Input[],
   committed: ReadonlySet<TrueEntry>,
 ): boolean {
   const ids = new Set(inputs.filter(endsCleanly).map(({ memberId }) => memberId));
-  const newest = newestOf(inputs.flatMap((input) => shownEntries(input, committed)));
-  const hasMajority = entry.voters.filter((id) => ids.has(id)).length > entry.voters.length / 2;
-  return hasMajority && (newest?.serial ?? 0) <= entry.serial;
+  for (const input of inputs) {
+    const later = shownEntries(input, committed).filter(({ serial }) => serial > entry.serial);
+    if (later.some(({ index }) => index <= (input.commit ?? Infinity))) return false;
+    if (later.length > 0) ids.delete(input.memberId);
+  }
+  return entry.voters.filter((id) => ids.has(id)).length > entry.voters.length / 2;
 }
 
 /**
@@ -79,12 +105,14 @@ export function seemsToEndAt(
  */
 export async function hasSilentDamage({ folder, inputs }: Recovery, isCopyIgnored = false): Promise<boolean> {
   for (const file of inputs.flatMap(({ files }) => files)) {
-    if (file.kind !== 'database' || hasDamage(file, 'missing')) continue;
+    // A backup that is cut has lost its SHA-256.
+    const isUnprotected = file.kind === 'backup' ? hasDamage(file, 'cut') : file.kind === 'database';
+    if (!isUnprotected || hasDamage(file, 'missing')) continue;
     for (const damage of file.damage ?? []) {
       if (damage.kind === 'cut' || damage.offset < 2 * PAGE_SIZE) continue;
       const content = damagedBytes({ ...file, damage: [damage] })!;
       const path = join(folder, 'probe.db');
-      writeFileSync(path, content);
+      writeFileSync(path, content.subarray(0, content.length - (content.length % PAGE_SIZE)));
       const { findings } = await verify(path, {});
       if (findings.some(({ severity }) => severity !== 'note')) continue;
       const [before, after] = [rowsOf(file.bytes), rowsOf(content)];

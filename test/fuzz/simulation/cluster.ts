@@ -12,6 +12,8 @@ import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
 import { Applier } from '../../../src/store/apply/applier.ts';
 import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
+import { encodeMark, SCHEDULED_KEY } from '../../../src/store/mvcc/marks.ts';
+import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { MvccStore } from '../../../src/store/mvcc/store.ts';
 import { ORIGIN_KEY } from '../../../src/store/schema/origin.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
@@ -82,13 +84,13 @@ export class SimulatedCluster {
   }
 
   /** Starts a new cluster, either empty or from a backup. The same token gives the same member ids. */
-  async start(size: number, from?: { backup: Input; hasNewToken: boolean }): Promise<void> {
+  async start(size: number, from?: { backup: Input; hasNewToken: boolean; bump?: number }): Promise<void> {
     for (const member of this.members) this.archive.push(member.directory('before the restore'));
     if (from) this.#history = this.#historyCount++;
     if (from?.hasNewToken) this.#token = `token-${this.#history}`;
     const planned = Array.from({ length: size }, (_, i) => this.#plan(`m${i}`));
     planned.sort((a, b) => ascending(a.id, b.id));
-    const database = from && (await this.#restoredDatabase(from.backup, planned));
+    const database = from && (await this.#restoredDatabase(from.backup, planned, from.bump));
     this.#base = database ? viewOf(database) : EMPTY;
     this.#term = 1;
     await this.#rewind([]);
@@ -105,7 +107,9 @@ export class SimulatedCluster {
     }
     const token = from?.hasNewToken ? 'a new' : 'the same';
     this.note(
-      from ? `restore ${size} members with ${token} token from ${from.backup.label}` : `start ${size}`,
+      from
+        ? `restore ${size} members with ${token} token and bump ${from.bump ?? 0} from ${from.backup.label}`
+        : `start ${size}`,
     );
     await this.elect();
     for (const member of this.members) this.#publish(member);
@@ -288,7 +292,7 @@ export class SimulatedCluster {
   }
 
   /** Changes a copy of the backup in place, as etcdutl does. Its free pages keep rows of the old cluster. */
-  async #restoredDatabase({ files }: Input, members: readonly Member[]): Promise<Buffer> {
+  async #restoredDatabase({ files, last }: Input, members: readonly Member[], bump = 0): Promise<Buffer> {
     const store = await SimulatedMember.open(this.#scope, 0n, files[0]!.bytes.subarray(0, -DIGEST_SIZE));
     const { backend } = store;
     for (const bucket of ['members', 'members_removed'])
@@ -303,6 +307,13 @@ export class SimulatedCluster {
       encodeConfState({ voters: members.map(({ id }) => id), learners: [] }),
     );
     backend.delete('meta', text(ORIGIN_KEY));
+    if (bump > 0) {
+      const revision = last.state.revision + bump;
+      backend.put('key', encodeRevision(revision, 0), new Uint8Array());
+      backend.put('meta', text(SCHEDULED_KEY), encodeMark(revision));
+      // etcd finishes this compaction at its first start.
+      (await MvccStore.open(backend, new Pacer())).pending?.finish();
+    }
     return await store.commit();
   }
 }

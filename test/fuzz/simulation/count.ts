@@ -1,5 +1,5 @@
 /**
- * Runs tries without stopping at a fault, and prints the counts by class. With a class, it also prints each such try.
+ * Runs tries without stopping at a fault, and prints the counts by class. It also prints the tries of one class, or `all`.
  *
  *     node dist/test/fuzz/simulation/count.js [COUNT] [CLASS]
  */
@@ -9,7 +9,9 @@ const [count = '500', shownKind] = process.argv.slice(2);
 const tally = new Tally();
 for await (const report of runTries(Number(count))) {
   tally.add(report);
-  const isShown = report.faults.some(({ kind, excuse }) => kind === shownKind && !excuse);
+  const isShown = report.faults.some(
+    ({ kind, excuse }) => !excuse && (shownKind === 'all' || kind === shownKind),
+  );
   if (isShown || ONLY_TRY !== undefined) console.log(`${report.describe()}\n`);
 }
 console.log(tally.lines().join('\n'));

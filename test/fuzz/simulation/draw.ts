@@ -6,6 +6,8 @@ import { type Damage, type Input, PAGE_SIZE, type SimulatedFile } from './files.
 
 export interface TryOptions {
   keepsTail: boolean;
+  /** Whether the operands are passed in reverse order. */
+  isReversed?: boolean;
   until?: { revision: number } | { index: number } | undefined;
 }
 

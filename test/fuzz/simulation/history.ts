@@ -108,7 +108,11 @@ const STEPS = {
     const backups = cluster.archive.filter(({ kind }) => kind !== 'directory');
     if (backups.length === 0) return;
     const size = random.chance(0.7) ? cluster.members.length : random.pick([1, 3]);
-    await cluster.start(size, { backup: random.pick(backups), hasNewToken: random.chance(0.5) });
+    await cluster.start(size, {
+      backup: random.pick(backups),
+      hasNewToken: random.chance(0.5),
+      bump: random.pick([0, 0, 0, 1000]),
+    });
   },
   async force(cluster, random) {
     await cluster.forceNewCluster(random.pick(cluster.members));

@@ -1,10 +1,11 @@
 /** Judges one recovery against the true history. */
+import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { hasSilentDamage, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { hasDamage, type Input, isIntact } from './files.ts';
 import { outcomeOf, type Recovery, type Result } from './recovery.ts';
-import { ancestorsOf, isSameState, newestOf, type TrueEntry } from './state.ts';
+import { ancestorsOf, isSameState, leaseAndValueOf, newestOf, type TrueEntry } from './state.ts';
 
 /** A broken promise. `excuse` names the assumption that exempts it. */
 export interface Fault {
@@ -19,6 +20,8 @@ interface WrongKey {
   isGenuine: boolean;
   /** Whether the result ends before the last change of the key. */
   isChangedLater: boolean;
+  /** Whether the value and the lease are right, and only the revisions or the version differ. */
+  isRenumbered: boolean;
 }
 
 /**
@@ -28,7 +31,9 @@ interface WrongKey {
 const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
   values: () => true,
   history: ({ isGenuine }) => isGenuine,
-  'later-writes': ({ isGenuine, isChangedLater }) => isGenuine && isChangedLater,
+  revisions: ({ isRenumbered }) => isRenumbered,
+  'later-writes': ({ isGenuine, isChangedLater, isRenumbered }) =>
+    isRenumbered || (isGenuine && isChangedLater),
   uncommitted: ({ isGenuine, isChangedLater }) => isGenuine && isChangedLater,
 };
 
@@ -93,22 +98,24 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
     return isRight ? undefined : { kind: 'wrong-point', detail: `${verdict} at entry ${newest.index}` };
   }
   const end = `the result ends at entry ${newest.index} of history ${newest.history}, revision ${state.revision}`;
+  const isExcused = matches.some((entry) =>
+    seemsToEndAt({ ...entry, serial: newest.serial }, inputs, committed),
+  );
+  const excuse = isExcused ? 'clean-end' : undefined;
   if (verdict === 'CONSISTENT') {
     const later = inputs
       .flatMap((input) => shownEntries(input, committed))
       .find((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
-    return later && { kind: 'ignored-later-input', detail: `${end}, but an input has entry ${later.index}` };
+    if (!later) return undefined;
+    return { kind: 'ignored-later-input', detail: `${end}, but an input has entry ${later.index}`, excuse };
   }
   const reached = newestOf(matches.filter((entry) => committed.has(entry)));
   if (!reached) return { kind: 'complete-uncommitted', detail: `${end}, which is not committed` };
   if (reached.serial >= acknowledged.serial) return undefined;
-  const isExcused = matches.some((entry) =>
-    seemsToEndAt({ ...entry, serial: reached.serial }, inputs, committed),
-  );
   return {
     kind: 'complete-lacks-write',
     detail: `${end}, but entry ${acknowledged.index} of history ${acknowledged.history} was acknowledged`,
-    excuse: isExcused ? 'clean-end' : undefined,
+    excuse,
   };
 }
 
@@ -167,6 +174,7 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
     const changedAt = chain.find((entry) => entry.parent?.state.keys.get(key) !== truth)?.state.revision ?? 0;
     const wrong = {
       isGenuine: found === undefined || known.some(hasFound),
+      isRenumbered: leaseAndValueOf(found) === leaseAndValueOf(truth),
       isChangedLater: changedAt > state.revision,
     };
     const isCovered = report.losses.some(
@@ -174,7 +182,7 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
         COVERAGE[kind]?.(wrong) ||
         (wrong.isGenuine && revisions.some(({ first, last }) => first <= changedAt && changedAt <= last)),
     );
-    const show = (record = 'absent'): string => record.slice(0, 24);
+    const show = (record = 'absent'): string => `${record.slice(0, 24)} (CRC ${crc32c(Buffer.from(record))})`;
     return isCovered ? [] : `${key} is ${show(found)}, but ${show(truth)} since revision ${changedAt}`;
   });
 }

@@ -1,6 +1,7 @@
 /** The five properties of `recover`. Each compares a recovery with one of slightly different inputs. */
 import { verify } from '../../../src/check/verify.ts';
 import { RefusedError } from '../../../src/errors.ts';
+import { indexOf } from '../../../src/store/schema/rows.ts';
 import type { Random } from '../../support/mutate.ts';
 import { hasSilentDamage } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
@@ -8,7 +9,7 @@ import { addDamage, drawStale, type TryOptions } from './draw.ts';
 import { type Input, isIntact, PAGE_SIZE } from './files.ts';
 import { type Fault, matchesOf, uncommittedIn } from './judge.ts';
 import { outcomeOf, type Recovery, type Result } from './recovery.ts';
-import { isSameState, newestOf } from './state.ts';
+import { isSameState, newestOf, viewOf } from './state.ts';
 
 export interface Try {
   random: Random;
@@ -24,9 +25,12 @@ export function resultAsInput(recovery: Recovery, moment: Moment): Input | undef
   const { result, inputs } = recovery;
   if (!result) return undefined;
   const isLossy = result.verdict === 'PARTIAL';
-  const last = newestOf(isLossy ? inputs.map((input) => input.last) : matchesOf(recovery, result, moment));
+  const stored = viewOf(result.bytes).get('meta', Buffer.from('consistent_index'));
+  const matches = matchesOf(recovery, result, moment);
+  const exact = matches.filter(({ index }) => stored && index === indexOf(stored, 'consistent_index'));
+  const last = isLossy ? newestOf(inputs.map((input) => input.last)) : (newestOf(exact) ?? newestOf(matches));
   if (!last) return undefined;
-  const files = [{ kind: 'backup', path: '', bytes: result.bytes } as const];
+  const files = [{ kind: 'backup', path: '', bytes: result.bytes, entry: last } as const];
   const label = `${result.verdict} result of ${recovery.folder}`;
   return { kind: 'result', label, files, last, lossyState: isLossy ? result.state : undefined };
 }
@@ -51,7 +55,7 @@ const orderAndCopies: Property = async (recovery, attempt) => {
   const { inputs, options } = recovery;
   const { random } = attempt;
   if (inputs.length > 1 && random.chance(0.5))
-    return compare('property-1-order', recovery, await attempt.run(inputs.toReversed(), options));
+    return compare('property-1-order', recovery, await attempt.run(inputs, { ...options, isReversed: true }));
   return compare('property-1-copy', recovery, await attempt.run([...inputs, random.pick(inputs)], options));
 };
 

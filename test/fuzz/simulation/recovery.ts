@@ -48,9 +48,10 @@ export async function runRecovery(
   for (const [i, input] of inputs.entries()) writeInput(paths[i]!, input);
   const before = fingerprintsIn(inputFolder);
   const [output, lost] = [join(folder, 'result.db'), join(folder, 'lost.jsonl')];
+  const { isReversed, ...flags } = options;
   const outcome = await recover(
-    paths,
-    { ...options, output, lost },
+    isReversed ? paths.toReversed() : paths,
+    { ...flags, output, lost },
     plainContext({ disk: UNSYNCED_DISK }),
   ).then(
     (report) => ({ result: readResult(report, { output, lost }) }),

@@ -55,6 +55,10 @@ export function stateOf(rows: BackendView): State {
   return { revision, keys, keysHash, bucketsHash: digestOf(buckets) };
 }
 
+/** Returns a record of `State.keys` without its revisions and its version. */
+export const leaseAndValueOf = (record: string | undefined): string | undefined =>
+  record?.replace(/^(?:\d+,){3}/, '');
+
 export function isSameState(a: State, b: State): boolean {
   return a.revision === b.revision && a.keysHash === b.keysHash && a.bucketsHash === b.bucketsHash;
 }

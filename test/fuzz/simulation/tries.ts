@@ -26,9 +26,9 @@ const TRIES_PER_HISTORY = 25;
 /** The try that `ETCDKIT_TRY` selects. It runs alone and keeps its files. */
 export const ONLY_TRY = process.env['ETCDKIT_TRY'] ? Number(process.env['ETCDKIT_TRY']) : undefined;
 
-/** Yields the reports of the first `count` tries, or that of `ONLY_TRY`. */
-export async function* runTries(count: number): AsyncGenerator<TryReport> {
-  const [first, end] = ONLY_TRY === undefined ? [0, count] : [ONLY_TRY, ONLY_TRY + 1];
+/** Yields the reports of `count` tries from number `start`, or that of `ONLY_TRY`. */
+export async function* runTries(count: number, start = 0): AsyncGenerator<TryReport> {
+  const [first, end] = ONLY_TRY === undefined ? [start, start + count] : [ONLY_TRY, ONLY_TRY + 1];
   let moments: Moment[] = [];
   for (let number = first; number < end; number++) {
     if (number === first || number % TRIES_PER_HISTORY === 0)
