@@ -12,6 +12,6 @@ for await (const report of runTries(Number(count))) {
   const isShown = report.faults.some(
     ({ kind, excuse }) => !excuse && (shownKind === 'all' || kind === shownKind),
   );
-  if (isShown || ONLY_TRY !== undefined) console.log(`${report.describe()}\n`);
+  if (isShown || ONLY_TRY !== undefined) process.stdout.write(`${report.describe()}\n\n`);
 }
-console.log(tally.lines().join('\n'));
+process.stdout.write(`${tally.lines().join('\n')}\n`);
