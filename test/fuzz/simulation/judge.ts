@@ -49,7 +49,8 @@ export async function judge(recovery: Recovery, moment: Moment): Promise<Fault[]
     });
   if (!result) return faults;
   const fault = (result.verdict === 'PARTIAL' ? judgePartial : judgeSuccess)(recovery, result, moment);
-  if (fault && !fault.excuse && (await hasSilentDamage(recovery))) fault.excuse = 'unprotected-bytes';
+  const isExcusable = fault && !fault.excuse && fault.kind !== 'complete-uncommitted';
+  if (isExcusable && (await hasSilentDamage(recovery))) fault.excuse = 'unprotected-bytes';
   return fault ? [...faults, fault] : faults;
 }
 
