@@ -4,7 +4,8 @@
  * 1. `position`: both belong to one member, and the WAL holds the consistent index.
  * 2. `content`: the revisions above the last compaction match their entries.
  * 3. `rebuilt`: the rest of the state matches, if a small WAL holds all of it.
- * 4. `remaining`: etcd can apply the entries after the consistent index.
+ * 4. `live-values`: the live values below the last compaction match their entries, at any size of the WAL.
+ * 5. `remaining`: etcd can apply the entries after the consistent index.
  */
 import type { Source } from '../bytes/disk/source.ts';
 import { CorruptError, type Finding, RefusedError, type ToolError } from '../errors.ts';
@@ -24,6 +25,8 @@ import type { Subject } from './agreement/subject.ts';
 interface Comparison extends Coverage {
   /** Whether all live keys were compared, including those below the last compaction. */
   hasComparedAllKeys: boolean;
+  /** Number of live values that no WAL entry confirms. A difference above the last compaction is not counted. */
+  uncoveredCount: number;
 }
 
 /**
@@ -41,15 +44,21 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
   // to replace it; see `member/start.ts`.
   if (!checkPosition(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
-  let isEqual = true;
+  const reportedKeys = new Set<string | undefined>();
   const sink = (finding: Finding): void => {
-    isEqual = false;
+    reportedKeys.add(finding.where.key);
     subject.sink(finding);
   };
-  const coverage = await compareContent({ ...subject, sink });
-  const hasComparedAllKeys = isEqual && (await compareRebuilt(subject));
+  const sinkOfNewKeys = (finding: Finding): void => {
+    if (!reportedKeys.has(finding.where.key)) subject.sink(finding);
+  };
+  const input = alignmentInputOf(subject);
+  const coverage = await compareContent({ ...subject, sink }, input);
+  const hasComparedAllKeys = reportedKeys.size === 0 && (await compareRebuilt({ ...subject, sink }));
+  const comparedAbove = input.revision - coverage.comparedCount;
+  const uncoveredCount = await compareLiveValues({ ...subject, sink: sinkOfNewKeys }, input, comparedAbove);
   await checkRemaining(subject);
-  return { ...coverage, hasComparedAllKeys };
+  return { ...coverage, hasComparedAllKeys, uncoveredCount };
 }
 
 function isDerivedBackup({ schema, rows, wal }: Subject): boolean {

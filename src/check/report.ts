@@ -59,6 +59,8 @@ export interface Facts {
   /** Number of those revisions that were compared with the WAL. */
   revisionsCompared?: number;
   keysCompared?: 'all' | 'above compaction';
+  /** Number of live values that neither a SHA-256 nor a WAL entry confirms. */
+  valuesWithoutChecksum?: number;
   /** Ids in the WAL's metadata, in hex. */
   memberId?: string;
   clusterId?: string;

@@ -139,6 +139,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
   if (comparison) {
     facts.revisionsAboveCompaction = comparison.revisionCount;
     facts.revisionsCompared = comparison.comparedCount;
+    facts.valuesWithoutChecksum = comparison.uncoveredCount;
     facts.keysCompared = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
   }
   return obstacle;

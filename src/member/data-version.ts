@@ -1,6 +1,13 @@
 /** Determines the etcd version of a member's data. */
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
-import { compareVersions, DEFAULT_VERSION, knownVersion, type Version } from '../store/versions.ts';
+import {
+  compareVersions,
+  DEFAULT_VERSION,
+  knownVersion,
+  parseVersion,
+  type Version,
+  VERSIONS,
+} from '../store/versions.ts';
 import type { EffectiveWal } from './effective-wal.ts';
 
 /**
@@ -18,4 +25,21 @@ export function dataVersionOf(
     : [wal?.cluster.events.findLast((event) => event.kind === 'version')?.version];
   const versions = marks.flatMap((mark) => knownVersion(mark ?? '') ?? []);
   return versions.sort(compareVersions).at(-1) ?? fallback;
+}
+
+/**
+ * Returns the version of data that is older than every known version, such as `3.2`. The last cluster version in the
+ * WAL counts as well, because the database of an upgraded member can lag behind it.
+ */
+export function unsupportedVersionOf(
+  schema: SchemaState | undefined,
+  wal: EffectiveWal | undefined,
+): string | undefined {
+  const inWal = wal?.cluster.events.findLast((event) => event.kind === 'version')?.version;
+  const minors = [schema?.clusterVersion, inWal].flatMap((mark) => parseVersion(mark ?? '')?.minor ?? []);
+  const minor = Math.max(0, ...minors);
+  const hasNewerFields = schema?.term !== undefined || schema?.storageVersion !== undefined;
+  // A new cluster of any version is at 3.0 until all of its members have connected.
+  const isOlder = minor > 0 && minor < parseVersion(VERSIONS[0]!)!.minor;
+  return isOlder && !hasNewerFields ? `3.${minor}` : undefined;
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
+import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
@@ -133,6 +134,79 @@ test('reports a lost live key below the last compaction, and a lost lease', asyn
     /key "k2" \(revision 4\) is missing/,
     /lease 0+7 is missing/,
   ]);
+});
+
+describe('below the last compaction', () => {
+  const long = (text: string): string => text.padEnd(20, '.');
+  /** Compacts, and verifies the member beside a WAL that begins at `firstIndex`. */
+  async function verifyCompacted(member: SimulatedMember, firstIndex: number): Promise<VerifyReport> {
+    member.apply(put('last'), compact(member.revision + 1));
+    return verify(await member.directory({ firstIndex }));
+  }
+
+  test('names a value that differs from its put, and counts the values from before the WAL', async (t) => {
+    const member = await memberWithKeys(t);
+    member.misapply(put('k1', 'a'), put('k1', 'b'));
+    const report = await verifyCompacted(member, 6);
+    assertLog(report, [/agreement.content: key "k1" at revision 12 differs from entry 13 /]);
+    assert.equal(report.findings[0]!.where.key, 'k1');
+    assert.equal(report.facts.valuesWithoutChecksum, 3);
+  });
+
+  test('names a changed key', async (t) => {
+    const member = await memberWithKeys(t);
+    member.misapply(put('x'), put('y'));
+    assertLog(await verifyCompacted(member, 6), [/key "y" at revision 12 matches no entry /]);
+  });
+
+  test('names a zeroed value beside a large WAL', async (t) => {
+    const member = await memberWithKeys(t);
+    member.misapply(swap('new', 'abc', 0), put('new', 'a\0c'));
+    member.apply(put('big', 'x'.repeat(9 << 20)), remove('big'));
+    assertLog(await verifyCompacted(member, 1), [/key "new" at revision 12 differs from entry 13 /]);
+  });
+
+  test('names a value in a WAL of guarded updates only', async (t) => {
+    const member = await memberWithKeys(t);
+    for (let i = 0; i < 9; i++) member.apply(swap(`k${i}`, long(`w${i}`), i + 2));
+    member.misapply(swap('k9', long('a'), 11), put('k9', long('b')));
+    assertLog(await verifyCompacted(member, 13), [/key "k9" at revision 21 differs from entry 22 /]);
+  });
+
+  const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace } });
+  const healthy: Record<string, Request[]> = {
+    'a failed retry, and a failed update': [swap('a', long('a'), 12), swap('b', long('c'), 13)],
+    'a put with a missing lease': [put('b', long('c'), 7n)],
+    'puts that an alarm rejected': [
+      alarm(ALARM_ACTION.activate),
+      put('a', long('a')),
+      put('b', long('c')),
+      alarm(ALARM_ACTION.deactivate),
+    ],
+    'a put that keeps a value from before the WAL': [
+      put('x'),
+      grant(7n),
+      { put: { key: text('b'), ignoreValue: true, lease: 7n } },
+    ],
+    'a put that keeps a value and changes the lease': [
+      put('x'),
+      grant(7n),
+      { put: { key: text('x'), ignoreValue: true, lease: 7n } },
+    ],
+    'a put in a branch that never runs': [
+      { txn: { success: [{ requestPut: put('x').put }], failure: [{ requestPut: put('b').put }] } },
+    ],
+    'a value that is written again': [put('a', '1'), put('a', '2'), swap('a', '1', 17), swap('a', '3', 17)],
+  };
+  for (const [name, requests] of Object.entries(healthy)) {
+    test(`accepts ${name}`, async (t) => {
+      const member = await memberWithKeys(t);
+      member.apply(put('a'), put('b'), swap('a', long('a'), 12), swap('b', long('b'), 13));
+      const firstIndex = member.lastIndex + 1;
+      member.apply(...requests);
+      assertLog(await verifyCompacted(member, firstIndex), []);
+    });
+  }
 });
 
 test('reports how many revisions were compared', async (t) => {

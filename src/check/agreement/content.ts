@@ -36,8 +36,7 @@ const AHEAD_HINT =
  * Compares the revisions in the database with the WAL entries, and reports differences to the sink. Throws
  * `CorruptError` for a record or entry that does not decode.
  */
-export async function compareContent(subject: Subject): Promise<Coverage> {
-  const input = alignmentInputOf(subject);
+export async function compareContent(subject: Subject, input: AlignmentInput): Promise<Coverage> {
   const atIndex = await align(input);
   const ahead = await alignAhead(input, atIndex);
   const best = ahead ?? atIndex;
@@ -51,7 +50,8 @@ export async function compareContent(subject: Subject): Promise<Coverage> {
   return { revisionCount: input.revision - input.floor, comparedCount: input.revision - best.low };
 }
 
-function alignmentInputOf({ rows, schema, wal, pacer }: Subject): AlignmentInput {
+/** Returns the ranges of revisions and entries to compare. */
+export function alignmentInputOf({ rows, schema, wal, pacer }: Subject): AlignmentInput {
   const { consistentIndex = 0, isAuthEnabled, alarms } = schema;
   const { compactRevision } = new MvccStore(new Overlay(rows));
   const floor = Math.max(compactRevision, EMPTY_STORE_REVISION);

@@ -18,6 +18,13 @@ export interface StoredChange {
   lease: bigint;
 }
 
+/** Returns the change that `record` has decoded from `bytes`. */
+export function changeOf(record: RecordView, bytes: Uint8Array): StoredChange {
+  const { keyStart, keyEnd, valueStart, valueEnd, isTombstone } = record;
+  const lease = record.hasLease ? joinLease(record.leaseLow, record.leaseHigh) : 0n;
+  return { bytes, keyStart, keyEnd, valueStart, valueEnd, isTombstone, lease };
+}
+
 /** Returns the key of a change as a view. */
 export function keyOfChange({ bytes, keyStart, keyEnd }: StoredChange): Uint8Array {
   return bytes.subarray(keyStart, keyEnd);
@@ -89,9 +96,7 @@ export class RevisionReader {
       const problem =
         record.decodeRevision(key, 0, key.length) ?? record.decodeValue(bytes, start, start + value.length);
       if (problem) throw malformedRecord(problem);
-      const { keyStart, keyEnd, valueStart, valueEnd, isTombstone } = record;
-      const lease = record.hasLease ? joinLease(record.leaseLow, record.leaseHigh) : 0n;
-      const change = { bytes, keyStart, keyEnd, valueStart, valueEnd, isTombstone, lease };
+      const change = changeOf(record, bytes);
       const changes = revisions[record.main - first];
       if (changes) changes.push(change);
       else revisions[record.main - first] = [change];

@@ -51,8 +51,11 @@ export class KeyTable {
     this.#seed2 = seeds.readInt32LE(4);
   }
 
-  /** Points `words`, `floats` and `at` to the record of the key `bytes[start, end)`, and creates it if necessary. */
-  find(bytes: Uint8Array, start: number, end: number): void {
+  /**
+   * Points `words`, `floats` and `at` to the record of the key `bytes[start, end)`. A missing record is created if
+   * `canCreate` is set. Returns whether there is a record.
+   */
+  find(bytes: Uint8Array, start: number, end: number, canCreate = true): boolean {
     let hash1 = this.#seed1;
     let hash2 = this.#seed2;
     let i = start;
@@ -78,10 +81,11 @@ export class KeyTable {
       this.#select((entry & mask) - 1);
       if (this.words[this.at] === hash1 >>> 0 && this.words[this.at + 1] === hash2 >>> 0) {
         this.isNew = false;
-        return;
+        return true;
       }
     }
-    this.#add(hash1, hash2, slot);
+    if (canCreate) this.#add(hash1, hash2, slot);
+    return canCreate;
   }
 
   #select(id: number): void {

@@ -12,8 +12,8 @@ import { fileOf, textOf } from './histories.ts';
 
 /** A key table in which all keys collide. */
 class Colliding extends KeyTable {
-  override find(bytes: Uint8Array, start: number): void {
-    super.find(bytes, start, start);
+  override find(bytes: Uint8Array, start: number): boolean {
+    return super.find(bytes, start, start);
   }
 }
 

@@ -1,0 +1,212 @@
+/**
+ * Compares the live values below the last compaction with the WAL entries that wrote them.
+ *
+ * The revisions around such a value are gone, so its entry is found by key. The WAL also holds puts that had no effect,
+ * and may begin after the write. A value that no put matches is therefore damaged only if its write is in the WAL:
+ *
+ * - The WAL is complete.
+ * - The WAL has a put of that key that cannot have failed.
+ * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
+ *
+ * Memory is 32 bytes per key, and does not depend on the WAL.
+ */
+import { latin1, showBytes } from '../../bytes/memory/order.ts';
+import type { InternalRaftRequest, PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
+import { Applier } from '../../store/apply/applier.ts';
+import { checkPermission } from '../../store/apply/permissions.ts';
+import { isRejection } from '../../store/apply/rejected.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
+import type { AlignmentInput } from './alignment.ts';
+import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
+import type { Subject } from './subject.ts';
+import { differingPart, flatten, mustWrite, v3RequestOf, writeOf } from './writes.ts';
+
+/** Layout of a key's record: 32-bit words, then floats. */
+const RECORD_WORDS = 8;
+const FLAGS = RECORD_START;
+const SUB = FLAGS + 1;
+const MAIN = 2;
+/** Index of the newest entry with a put of the key that differs only in content, or 0. */
+const SUSPECT = 3;
+
+/** The key is live, and its revision was not compared with an entry. */
+const PENDING = 1;
+const CONFIRMED = 2;
+/** A put that cannot have failed contradicts the value. */
+const CONTRADICTED = 4;
+/** A put keeps the value of the key, so the value can be older than its revision. */
+const INHERITED = 8;
+
+/**
+ * Number of guarded updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
+ * an update from before the WAL.
+ */
+const UPDATES_MIN = 8;
+/** Size of the shortest value that is unlikely to be written twice by chance. */
+const DISTINCTIVE_BYTES = 16;
+
+/**
+ * Reports the live values that contradict the WAL. The revisions above `comparedAbove` were compared already. Returns
+ * the number of the other live values that no entry confirms.
+ */
+export async function compareLiveValues(
+  subject: Subject,
+  input: AlignmentInput,
+  comparedAbove: number,
+): Promise<number> {
+  if (comparedAbove <= EMPTY_STORE_REVISION) return 0;
+  const { wal, pacer } = subject;
+  const values = new LiveValues(subject, input);
+  await values.load(comparedAbove);
+  const upTo = Math.min(input.floorIndex, input.entries.upTo);
+  for (const entry of wal.entries({ after: input.entries.after, upTo }, 'backward')) {
+    values.compare(v3RequestOf(entry), entry.index);
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return values.report();
+}
+
+class LiveValues {
+  readonly #subject: Subject;
+  readonly #input: AlignmentInput;
+  readonly #keys = new KeyTable(RECORD_WORDS);
+  readonly #record = new RecordView();
+  /** A revision above which every write is certainly in the WAL. */
+  #coveredAbove: number;
+  /** The lowest revisions that guarded updates confirm, in ascending order. */
+  #updates: number[] = [];
+  #applier: Applier | undefined;
+
+  constructor(subject: Subject, input: AlignmentInput) {
+    this.#subject = subject;
+    this.#input = input;
+    this.#coveredAbove = input.isComplete ? 0 : Infinity;
+  }
+
+  /** Finds the live keys whose revision is at most `revisionMax`. */
+  async load(revisionMax: number): Promise<void> {
+    const { rows, pacer } = this.#subject;
+    const keys = this.#keys;
+    await eachRecord(rows, { pacer }, ({ main, sub, keyStart, keyEnd, isTombstone, isEmpty }, { value }) => {
+      const isPending = main <= revisionMax && !isTombstone;
+      if (isEmpty || !keys.find(value, keyStart, keyEnd, isPending)) return;
+      keys.words[keys.at + FLAGS] = isPending ? PENDING : 0;
+      keys.words[keys.at + SUB] = sub;
+      keys.floats[(keys.at >>> 1) + MAIN] = main;
+    });
+  }
+
+  /** Compares the puts of an entry. Pass the entries from the newest to the oldest. */
+  compare(request: InternalRaftRequest | undefined, index: number): void {
+    const op = writeOf(request);
+    if (!op) return;
+    for (const { requestPut: put } of flatten(op).reverse()) {
+      if (!put || !this.#keys.find(put.key, 0, put.key.length, false)) continue;
+      if (!this.#has(PENDING) || this.#has(CONTRADICTED) || this.#revision > this.#input.floor) continue;
+      if (this.#has(CONFIRMED) && this.#revision >= this.#coveredAbove) continue;
+      const isCertain = isUnconditional(put, op) && this.#isAllowed(request!, index);
+      if (put.ignoreValue) this.#set(INHERITED);
+      else if (!this.#has(CONFIRMED)) this.#comparePut(put, { op, index, isCertain });
+      if (isCertain && this.#has(CONFIRMED))
+        this.#coveredAbove = Math.min(this.#coveredAbove, this.#revision);
+    }
+  }
+
+  #comparePut(put: PutRequest, write: { op: RequestOp; index: number; isCertain: boolean }): void {
+    const change = this.#change();
+    const part = differingPart(put, change);
+    if (part === 'key') return;
+    if (part === undefined || (part === 'lease' && this.#has(INHERITED))) {
+      this.#set(CONFIRMED);
+      if (isGuardedUpdate(put, write.op, this.#revision))
+        this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
+      return;
+    }
+    if (write.isCertain) this.#set(CONTRADICTED);
+    // Damage that leaves a record decodable does not change the size of its value.
+    if (put.value.length === change.valueEnd - change.valueStart)
+      this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;
+  }
+
+  /** Returns whether neither an alarm nor authentication can have rejected a request. */
+  #isAllowed(request: InternalRaftRequest, index: number): boolean {
+    if (index > this.#input.lastRestrictedIndex) return true;
+    const { rows, schema, wal } = this.#subject;
+    if (!request.put || schema.alarms.length > 0 || index <= wal.cluster.lastAccessChange) return false;
+    const backend = new Overlay(rows);
+    this.#applier ??= new Applier(backend, new MvccStore(backend), { hasTerm: false });
+    try {
+      checkPermission('put', request, this.#applier);
+      return true;
+    } catch (error) {
+      if (!isRejection(error)) throw error;
+      return false;
+    }
+  }
+
+  /** Reports the damaged values. Returns the number of values that are not confirmed. */
+  report(): number {
+    const updatedAbove = this.#updates[UPDATES_MIN - 1] ?? Infinity;
+    let count = 0;
+    this.#keys.forEach(() => {
+      if (!this.#has(PENDING) || this.#has(CONFIRMED)) return;
+      count++;
+      const revision = this.#revision;
+      if (revision > this.#input.floor) return;
+      const suspect = this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT]!;
+      const isCovered = revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
+      if (this.#has(CONTRADICTED) || (isCovered && !this.#has(INHERITED))) this.#reportValue(suspect);
+    });
+    return count;
+  }
+
+  #reportValue(suspect: number): void {
+    const { file, sink } = this.#subject;
+    const key = keyOfChange(this.#change());
+    const problem = suspect > 0 ? `differs from entry ${suspect}` : 'matches no entry';
+    const message = `key ${showBytes(key)} at revision ${this.#revision} ${problem} of the WAL`;
+    sink({ code: 'agreement.content', severity: 'lossy', where: { file, key: latin1(key) }, message });
+  }
+
+  get #revision(): number {
+    return this.#keys.floats[(this.#keys.at >>> 1) + MAIN]!;
+  }
+
+  #has(flag: number): boolean {
+    return (this.#keys.words[this.#keys.at + FLAGS]! & flag) !== 0;
+  }
+
+  #set(flag: number): void {
+    this.#keys.words[this.#keys.at + FLAGS]! |= flag;
+  }
+
+  /** Reads the record of the current key. */
+  #change(): StoredChange {
+    const revision = encodeRevision(this.#revision, this.#keys.words[this.#keys.at + SUB]!);
+    const bytes = this.#subject.rows.get('key', revision)!;
+    this.#record.decodeValue(bytes, 0, bytes.length);
+    return changeOf(this.#record, bytes);
+  }
+}
+
+/** Returns whether `put` is applied whenever its operation is allowed. */
+function isUnconditional(put: PutRequest, op: RequestOp): boolean {
+  const { requestTxn: txn } = op;
+  if (!txn) return mustWrite(op);
+  const isDirect = txn.success.some(({ requestPut }) => requestPut === put);
+  return txn.compare.length === 0 && isDirect && mustWrite(op);
+}
+
+/** Returns whether `put` writes a distinctive value, guarded by a mod revision of its key below `revision`. */
+function isGuardedUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revision: number): boolean {
+  if (!txn || put.value.length < DISTINCTIVE_BYTES) return false;
+  return txn.compare.some(
+    ({ key, modRevision = 0n }) =>
+      modRevision > 0n && modRevision < revision && Buffer.compare(key, put.key) === 0,
+  );
+}
