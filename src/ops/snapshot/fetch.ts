@@ -1,16 +1,22 @@
 /**
  * `snapshot save` from a running server. The stream of its Maintenance service is checked on arrival, and the file is
- * verified in full before the commit. etcdctl keeps the file even if it is damaged.
+ * verified in full before the commit. A backup that fails the check is kept under another name, because it may be
+ * the only one. etcdctl keeps it under the given name.
  */
+import { dirname } from 'node:path';
+import { isThere } from '../../bytes/disk/directory.ts';
 import type { StagedFile } from '../../bytes/disk/staging.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
+import { leavesUnchecked } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
-import { CorruptError, RefusedError } from '../../errors.ts';
+import { CorruptError, findingOf, RefusedError, ToolError } from '../../errors.ts';
 import { IncomingBackup } from '../../format/backup/incoming.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import { OutputFile } from '../output-file.ts';
+import { formOf } from '../output-name.ts';
 import { assertBackupUndamaged } from '../write-backup.ts';
 
 export type { EndpointOptions };
@@ -43,10 +49,34 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
   const saved = await file.write(async (staged) => {
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
     staged.seal();
-    const { facts } = await assertBackupUndamaged(staged.temporary, context);
+    const { facts } = await assertBackupUndamaged(staged.temporary, context).catch((error: unknown) => {
+      throw error instanceof CorruptError ? keepFailed(error, staged, options, context) : error;
+    });
     return { ...fetched, revision: facts.revision ?? 0, keyCount: facts.keys ?? 0 };
   });
   return { ...saved, endpoint, output, tookMs: performance.now() - began };
+}
+
+/** Renames a backup that failed its check, such as to `backup.db.damaged`. Returns the error that names the file. */
+function keepFailed(
+  error: CorruptError,
+  staged: StagedFile,
+  { output, canReplace }: FetchOptions,
+  { disk }: Context,
+): ToolError {
+  const isUnchecked = leavesUnchecked(findingOf(error));
+  // The staged file is never compressed. For standard output, it lies in the temporary directory.
+  const stem = `${staged.path.replace(/\.gz$/i, '')}.${isUnchecked ? 'unchecked' : 'damaged'}`;
+  const keepsEarlier = !canReplace && formOf(output) !== 'stdout';
+  let kept = stem;
+  for (let number = 2; keepsEarlier && isThere(kept); number++) kept = `${stem}-${number}`;
+  disk.rename(staged.temporary, kept);
+  disk.syncDirectory(dirname(kept));
+  return new (isUnchecked ? ToolError : CorruptError)(error.code, `${error.message}; it is kept as ${kept}`, {
+    where: { ...error.where, file: kept },
+    hint: `etcdkit snapshot verify ${pathArgument(kept)}`,
+    cause: error,
+  });
 }
 
 /** Summary of a received backup, which ends with its SHA-256. */

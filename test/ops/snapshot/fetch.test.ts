@@ -91,16 +91,20 @@ test('rejects a wrong or missing SHA-256', async (t) => {
   await assertRefused(missing, { code: 'backup.digest-missing' });
 });
 
-test('rejects a damaged database even if its SHA-256 matches', async (t) => {
+test('keeps a damaged database under another name, even if its SHA-256 matches', async (t) => {
   const damaged = Buffer.from(DATABASE);
   damaged.fill(0xff, 4096 * 2 + 8, 4096 * 2 + 12);
   const digest = createHash('sha256').update(damaged).digest();
   const server = await given(t, (stream) => send(stream, damaged, digest));
-  await assert.rejects(
-    fetchSnapshot(server.options, plainContext()),
-    /^CorruptError: the backup would be DAMAGED/,
-  );
-  assert.deepEqual(readdirSync(server.folder), []);
+  const kept = [`${server.options.output}.damaged`, `${server.options.output}.damaged-2`];
+  for (const path of kept) {
+    await assert.rejects(
+      fetchSnapshot(server.options, plainContext()),
+      /^CorruptError: the backup would be DAMAGED.*; it is kept as /,
+    );
+    assert.deepEqual(readFileSync(path), Buffer.concat([damaged, digest]));
+  }
+  assert.equal(readdirSync(server.folder).length, kept.length);
 });
 
 test('reports an error status with the endpoint, before or during the stream', async (t) => {
