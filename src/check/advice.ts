@@ -33,6 +33,8 @@ const PLAIN_STEPS = {
   start: 'a server can start from it',
   'do-not-start': 'do not start a server on it',
   'check-directory': 'the WAL is intact; pass the data directory to check whether a server can start',
+  'compare-members': 'etcd found that its members differ; etcdkit compare shows which one is wrong',
+  'not-checked': 'its health is unknown: see the findings above',
   'other-backup': 'use another backup if you have one',
   'other-input': 'use another backup or another member',
   'save-running': 'etcd is writing to it: take a backup with etcdctl snapshot save',

@@ -5,8 +5,17 @@ import { pathArgument } from '../bytes/text/shell.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
-import { PAGE_SIZE_MIN } from '../format/bolt/layout.ts';
-import { hasMagic, readMetas } from '../format/bolt/meta.ts';
+import type { BoltFile } from '../format/bolt/file.ts';
+import {
+  HEADER_SIZE,
+  PAGE_BRANCH,
+  PAGE_HEADER,
+  PAGE_LEAF,
+  PAGE_META,
+  PAGE_SIZE_MIN,
+} from '../format/bolt/layout.ts';
+import { hasMagic, isPageSize, readMetas } from '../format/bolt/meta.ts';
+import { BUCKETS } from '../store/schema/buckets.ts';
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -77,6 +86,44 @@ async function matchesDigestWithoutCr(source: Source, size: number, pacer: Pacer
     remaining = Math.max(0, remaining - original.length);
   }
   return hash.digest().toString('latin1') === stored;
+}
+
+/** Page size of bbolt on almost every host. */
+const USUAL_PAGE_SIZE = 4096;
+const PAGE_TYPES = [PAGE_BRANCH, PAGE_LEAF, PAGE_META];
+
+/**
+ * Returns whether a file without a valid meta page was a database: it begins with zeros or with the header of a meta
+ * page, or has a page that carries its own number.
+ */
+export async function hasDatabaseRemains(path: string, pacer: Pacer): Promise<boolean> {
+  using source = openFile(path);
+  const start = readAt(source, 0, Math.min(source.size, 2 * USUAL_PAGE_SIZE));
+  if (hasMagic(source) || start.every((byte) => byte === 0)) return true;
+  for (let at = 0; at + HEADER_SIZE <= source.size; at += USUAL_PAGE_SIZE) {
+    const { id, flags } = PAGE_HEADER.decode(readAt(source, at, HEADER_SIZE));
+    const isPlaced = at === 0 ? id === 0n : id > 0n && isPageSize(at / Number(id));
+    if (isPlaced && PAGE_TYPES.includes(flags)) return true;
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return false;
+}
+
+/** Number of etcd's bucket names, such as `meta`, that another program may use by chance. */
+const SHARED_NAMES_MAX = 2;
+
+/** Throws `kind.unknown` for the bbolt database of another program. */
+export function assertEtcdBuckets(bolt: BoltFile): void {
+  const labels = bolt.buckets().map(({ label }) => label);
+  const foreign = labels.filter((label) => !(BUCKETS as readonly string[]).includes(label));
+  if (labels.includes('key') || foreign.length === 0 || labels.length - foreign.length > SHARED_NAMES_MAX)
+    return;
+  const file = bolt.source.name;
+  const message = `${file} is a bbolt database of another program, with bucket ${JSON.stringify(foreign[0])}`;
+  throw new ToolError('kind.unknown', message, {
+    where: { file },
+    hint: `to check its pages: etcdkit db check ${pathArgument(file)}`,
+  });
 }
 
 /** Throws unless the file is a database that reaches its high-water mark. */

@@ -17,6 +17,11 @@ import { RecordView } from '../store/mvcc/record.ts';
 
 const LIVE = 1;
 const DEAD = 2;
+/**
+ * Deleted at the compacted revision. If that transaction also put the key, etcd's compaction keeps the tombstone and
+ * drops the put, while the running server still counts the key as live.
+ */
+const DEAD_AT_COMPACTION = 3;
 
 /** Layout of a key's record: 32-bit words, then floats, 64 bytes in total. */
 const RECORD_WORDS = 16;
@@ -203,7 +208,8 @@ export class HistoryCheck {
     }
     const state = this.#word(STATE);
     const isAllowed = state === LIVE || record.main <= this.#compactRevision;
-    if (!isAllowed && this.#isSurely(page)) {
+    if (!isAllowed && state === DEAD_AT_COMPACTION) this.#noteDroppedPut(page, at);
+    else if (!isAllowed && this.#isSurely(page)) {
       this.#found(
         'mvcc.tombstone',
         page,
@@ -213,7 +219,7 @@ export class HistoryCheck {
     }
     if (state === LIVE) this.liveKeyCount--;
     const { words, at: from } = this.#keys;
-    words[from + STATE] = DEAD;
+    words[from + STATE] = record.main === this.#compactRevision ? DEAD_AT_COMPACTION : DEAD;
     words[from + LEASE_LOW] = 0;
     words[from + LEASE_HIGH] = 0;
   }
@@ -224,6 +230,8 @@ export class HistoryCheck {
     this.valueBytes += record.valueEnd - record.valueStart;
     if (mod !== main) {
       this.#found('mvcc.mod-revision', page, `${this.#name()} holds mod_revision ${mod}`, at);
+    } else if (this.#followsDroppedPut()) {
+      this.#noteDroppedPut(page, at);
     } else {
       const problem = this.#historyProblem();
       if (problem && this.#isSurely(page)) {
@@ -242,6 +250,19 @@ export class HistoryCheck {
     floats[(from >>> 1) + MOD] = main;
   }
 
+  #followsDroppedPut(): boolean {
+    const { createRevision, version } = this.#record;
+    return (
+      createRevision === this.#compactRevision && version === 2 && this.#word(STATE) === DEAD_AT_COMPACTION
+    );
+  }
+
+  #noteDroppedPut(page: Page, at: number): void {
+    const cause = `etcd probably dropped its put in the compaction at ${this.#compactRevision}`;
+    const message = `${this.#name()} changes ${this.#userKey(page)}, which has no live record: ${cause}`;
+    this.#found('mvcc.compaction', page, message, at, 'note');
+  }
+
   /** Returns the reason why a put contradicts the earlier records of its key, if it does. */
   #historyProblem(): string | undefined {
     const { createRevision: create, version, main } = this.#record;
@@ -254,7 +275,7 @@ export class HistoryCheck {
     }
     const isFirst = version === 1 && create === main;
     if (isFirst) return undefined;
-    if (state === DEAD) return 'although the key was deleted before';
+    if (state !== 0) return 'although the key was deleted before';
     if (main > this.#compactRevision) return 'but the key has no earlier record';
     const isPossible = version > 1 && create > 0 && main - create >= version - 1;
     return isPossible ? undefined : 'which is impossible';

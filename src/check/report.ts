@@ -1,5 +1,5 @@
 /** The report of verify: findings by layer, an account of all bytes, and a verdict. */
-import type { Finding, FindingSink, Severity } from '../errors.ts';
+import { type Affected, affectedBy, type Finding, type FindingSink, type Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
@@ -12,8 +12,11 @@ import type { Advice } from './advice.ts';
 export const LAYERS = ['file', 'pages', 'content', 'schema', 'log'] as const;
 export type Layer = (typeof LAYERS)[number];
 
-/** `CHANGED WHILE READ` means that the input has a concurrent writer, so its health is unknown. */
-export type Verdict = 'GOOD' | 'GOOD with notes' | 'DAMAGED' | 'UNREADABLE' | 'CHANGED WHILE READ';
+/**
+ * `DAMAGED` means that data of etcd contradicts its format or itself. `UNCHECKED` means that the input cannot be read
+ * here, and `CHANGED WHILE READ` that it has a concurrent writer. In both cases its health is unknown.
+ */
+export type Verdict = 'GOOD' | 'GOOD with notes' | 'DAMAGED' | 'UNCHECKED' | 'CHANGED WHILE READ';
 
 export interface LayerReport {
   layer: Layer;
@@ -46,6 +49,8 @@ export interface Facts {
   txid?: string;
   members?: number;
   leases?: number;
+  /** Types of the active alarms. Absent if there are none. */
+  alarms?: string[];
   /** Also absent if the store was never compacted. */
   compactRevision?: number;
   /** Revision of the newest record. */
@@ -110,11 +115,23 @@ export interface ClusterMatch {
 /** Maximum number of findings in a report. Further ones are only counted and streamed. */
 const FINDINGS_KEPT = 1000;
 
+const UNCHECKED_PARTS: readonly Affected[] = ['call', 'access', 'disk', 'path', 'format'];
+
+/** Returns whether a finding shows that a check could not run, and says nothing about the health of the data. */
+export function leavesUnchecked(finding: Finding): boolean {
+  // A failed write leaves an empty file.
+  if (finding.code === 'kind.empty') return false;
+  if (finding.code === 'schema.unsupported') return true;
+  return finding.severity !== 'note' && UNCHECKED_PARTS.includes(affectedBy(finding));
+}
+
 /** Receives the findings of all layers, and streams, counts and stores them. */
 export class Findings {
   readonly kept: Array<Finding & { layer: Layer }> = [];
   /** Number of findings that concern only the freelist, including those not kept. */
   freelistDamageCount = 0;
+  #isDamaged = false;
+  #isUnchecked = false;
   readonly #layers = new Map<Layer, LayerReport>();
   readonly #onFinding: ((finding: Finding & { layer: Layer }) => void) | undefined;
 
@@ -140,6 +157,8 @@ export class Findings {
     const report = this.#layers.get(layer)!;
     report[finding.severity === 'note' ? 'notes' : finding.severity]++;
     if (isFreelistDamage(finding)) this.freelistDamageCount++;
+    if (leavesUnchecked(finding)) this.#isUnchecked = true;
+    else if (finding.severity !== 'note') this.#isDamaged = true;
     const placed = { ...finding, layer };
     if (this.kept.length < FINDINGS_KEPT) this.kept.push(placed);
     this.#onFinding?.(placed);
@@ -159,7 +178,8 @@ export class Findings {
   }
 
   verdict(): Verdict {
-    if (this.damageCount > 0) return 'DAMAGED';
+    if (this.#isDamaged) return 'DAMAGED';
+    if (this.#isUnchecked) return 'UNCHECKED';
     return this.count('note') > 0 ? 'GOOD with notes' : 'GOOD';
   }
 }

@@ -1,9 +1,10 @@
 /** The schema layer of verify: required buckets, fields of `meta`, membership, alarms, users, versions. */
 import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
-import type { ErrorCode, FindingSink, Severity, Where } from '../errors.ts';
+import type { ErrorCode, Finding, FindingSink, Severity, Where } from '../errors.ts';
 import { role, user, type User } from '../format/proto/authpb.ts';
-import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
+import { ALARM_NAMES, ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import {
@@ -22,7 +23,7 @@ import {
   schemaTraitsOf,
   schemaVersionOf,
 } from '../store/schema/state.ts';
-import { NEWEST_VERSION, parseVersion, traitsOf } from '../store/versions.ts';
+import { compareMinor, NEWEST_VERSION, parseVersion, traitsOf } from '../store/versions.ts';
 import { isCanonical } from './canonical.ts';
 import type { DatabaseWalk } from './database.ts';
 
@@ -43,7 +44,14 @@ type Report = (
 /** Checks the rows that the walk collected, and returns the decoded state. */
 export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState {
   const file = walk.bolt.source.name;
-  const state = decodeSchema(walk.rows, { file, report: sink });
+  const malformed: Finding[] = [];
+  const state = decodeSchema(walk.rows, { file, report: (finding) => malformed.push(finding) });
+  const unsupported = newerVersionFinding(state, file);
+  if (unsupported) {
+    sink(unsupported);
+    return state;
+  }
+  for (const finding of malformed) sink(finding);
   const report: Report = (code, severity, message, at, hint) => {
     const where = { file, ...(typeof at === 'string' ? { bucket: at } : at) };
     sink({ code, severity, where, message, ...(hint ? { hint } : {}) });
@@ -51,6 +59,8 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
 
   // Without the root page every bucket is missing. The pages layer has already reported the cause.
   if (walk.bolt.isRootLost) return state;
+  const older = unsupportedVersionOf(state, undefined);
+  if (older !== undefined && !walk.incomplete.has('schema')) sink(olderVersionFinding(older, file));
   checkBuckets(walk, report);
   checkMeta(walk, state, report);
   checkMembership(state, report);
@@ -62,6 +72,31 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   checkMarks(walk, report);
   checkKeyLeases(walk, report);
   return state;
+}
+
+/** Returns a finding for the database of a newer etcd, whose rules are unknown. */
+function newerVersionFinding({ storageVersion }: SchemaState, file: string): Finding | undefined {
+  const storage = parseVersion(storageVersion ?? '');
+  const newest = parseVersion(NEWEST_VERSION)!;
+  if (storage?.major !== newest.major || compareMinor(storage, newest) <= 0) return undefined;
+  return {
+    code: 'schema.unsupported',
+    severity: 'fatal',
+    where: { file },
+    message: `storage version ${storageVersion} is not known to this build`,
+    hint: 'use a newer etcdkit',
+  };
+}
+
+/** Returns the finding for data that is older than all known versions. It is a note, because it can be restored. */
+export function olderVersionFinding(version: string, file: string): Finding {
+  return {
+    code: 'schema.unsupported',
+    severity: 'note',
+    where: { file },
+    message: `written by etcd ${version}, which is older than etcdkit supports`,
+    hint: `check it with the tools of etcd ${version}`,
+  };
 }
 
 function checkBuckets(walk: DatabaseWalk, report: Report): void {
@@ -119,13 +154,9 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
     // A server that is killed before it applies its first entry has written the version, but no term.
     if (!has('term') && has('consistent_index'))
       report('schema.meta', 'lossy', 'term is missing although the storage version is written', 'meta');
-  } else if (!schemaTraitsOf(state).storesTerm) {
-    report(
-      'schema.version',
-      'note',
-      'written by etcd 3.4, or by a 3.5 that never committed: no term is stored',
-      'meta',
-    );
+  } else if (!schemaTraitsOf(state).storesTerm && !walk.incomplete.has('schema')) {
+    if (unsupportedVersionOf(state, undefined) === undefined)
+      report('schema.version', 'note', 'probably written by etcd 3.4: no term is stored', 'meta');
   }
   if (state.term !== undefined && state.term < 1)
     report('schema.meta', 'lossy', `term is ${state.term}`, 'meta');
@@ -217,7 +248,8 @@ function checkCluster(state: SchemaState, report: Report): void {
   }
   for (const { memberId, alarm } of state.alarms) {
     const message = `alarm ${ALARM_NAMES[alarm]} of member ${hex(memberId)} is active, and survives a restore`;
-    report('schema.alarm', 'note', message, 'alarm', 'fix the cause, then run: etcdctl alarm disarm');
+    const code = alarm === ALARM_TYPE.corrupt ? 'schema.corrupt' : 'schema.alarm';
+    report(code, 'note', message, 'alarm', 'fix the cause, then run: etcdctl alarm disarm');
   }
 }
 
@@ -301,6 +333,11 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
         `a compaction is scheduled at ${scheduled} and almost finished: no record of that revision is left`,
         where,
       );
+  }
+  if (history && !history.isIncomplete && history.revision < (finished ?? 0) && history.recordCount > 0) {
+    const cause = 'an older etcd compacted at a deletion, or records are lost';
+    const message = `the newest record is at revision ${history.revision}, below the compaction at ${finished}: ${cause}`;
+    report('mvcc.compaction', 'note', message, 'key');
   }
   if (history && history.bumpCount > 0) {
     report(

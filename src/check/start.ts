@@ -1,5 +1,6 @@
 /** Checks whether each etcd version could start from a directory. */
 import type { ErrorCode, Severity } from '../errors.ts';
+import { isRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
@@ -17,23 +18,36 @@ import type { StartReport } from './report.ts';
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
 /** Returns the outcome for each version. Reports a finding if the version that wrote the data cannot start. */
-export function judgeStart(scan: WalScan, state: SchemaState, found: Found): StartReport[] {
+export async function judgeStart(
+  scan: WalScan,
+  state: SchemaState,
+  found: Found,
+  checkReceived: (index: number) => Promise<string | undefined>,
+): Promise<StartReport[]> {
   if (!scan.isWhole) {
     const obstacle = 'the WAL is damaged before its end';
     found('log.start', 'fatal', `no server can start: ${obstacle}`);
     return VERSIONS.map((version) => ({ version, obstacle }));
   }
   const member = memberStateOf(state, scan.wal, scan);
+  const received = new Map<number, string | undefined>();
+  for (const start of new Set(VERSIONS.map((version) => startIndex(version, member)))) {
+    const isReceived = typeof start === 'number' && start > (state.consistentIndex ?? 0);
+    if (isReceived) received.set(start, await checkReceived(start));
+  }
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
-    const obstacle = obstacleTo(version, start, member);
+    const obstacle = received.get(start) ?? obstacleTo(version, start, member);
     if (obstacle !== undefined) return { version, obstacle };
     return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
   });
   const writer = writerOf(member);
   const own = starts.find(({ version }) => version === writer) ?? starts.at(-1)!;
-  if (own.obstacle === undefined) return starts;
+  if (own.obstacle === undefined) {
+    const obstacle = 'the member was removed from the cluster';
+    return isRemoved(scan.wal, state) ? VERSIONS.map((version) => ({ version, obstacle })) : starts;
+  }
   const able = starts.filter(({ obstacle }) => obstacle === undefined).map(({ version }) => version);
   if (able.length === 0) found('log.start', 'fatal', `no server can start: ${own.obstacle}`);
   else

@@ -1,15 +1,20 @@
 /**
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
-import { type Finding, findingOf, ToolError } from '../errors.ts';
+import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
+import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
+import { unsupportedVersionOf } from '../member/data-version.ts';
 import { type InputKind, isDirectoryKind } from '../member/paths.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
 import type { AdvisedStep } from './advice.ts';
-import { type Facts, Findings, type VerifyReport } from './report.ts';
+import { type Facts, Findings, leavesUnchecked, type VerifyReport } from './report.ts';
 
 /** Number of attempts to read an input that keeps changing. */
 export const TRIES = 3;
+
+const isCorruptAlarm = ({ code, severity }: Finding): boolean =>
+  code === 'schema.corrupt' && severity !== 'note';
 
 type Judged = Pick<VerifyReport, 'path' | 'kind' | 'bytes' | 'facts' | 'starts' | 'origin'>;
 
@@ -20,20 +25,28 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
     ...rest,
     kind,
     verdict,
+    ...(verdict === 'UNCHECKED' && { starts: [] }),
     damageCount: findings.damageCount,
     layers: findings.layers(),
     findings: findings.kept,
     bytes: sumByName(bytes),
     totalBytes: bytes.reduce((sum, line) => sum + line.bytes, 0),
-    next: { step: (isDirectoryKind(kind) ? stepForDirectory : stepForFile)(rest.path, kind, findings) },
+    next: { step: nextStep({ ...rest, kind }, findings) },
   };
 }
 
-/** Returns the versions, consistent index and term as report facts. */
-export function versionFacts(state: SchemaState): Facts {
-  const schema = `before 3.6 (schema of ${schemaVersionOf(state) ?? 'an unknown version'})`;
+/**
+ * Returns the versions, consistent index, term and alarms as report facts. Unless `isComplete` is set, a missing field
+ * may be lost, and does not show an old version.
+ */
+export function versionFacts(state: SchemaState, { isComplete = true } = {}): Facts {
+  const version = unsupportedVersionOf(state, undefined) ?? schemaVersionOf(state);
+  const storageVersion =
+    state.storageVersion ?? (isComplete ? `before 3.6 (schema of ${version})` : undefined);
+  const alarms = [...new Set(state.alarms.map(({ alarm }) => ALARM_NAMES[alarm]!))];
   return {
-    storageVersion: state.storageVersion ?? schema,
+    ...(storageVersion !== undefined && { storageVersion }),
+    ...(alarms.length > 0 && { alarms }),
     ...(state.clusterVersion ? { clusterVersion: state.clusterVersion } : {}),
     ...(state.consistentIndex === undefined ? {} : { consistentIndex: state.consistentIndex }),
     ...(state.term === undefined ? {} : { term: state.term }),
@@ -79,11 +92,18 @@ export function unreadable(
 ): VerifyReport {
   if (!(error instanceof ToolError)) throw error;
   const findings = new Findings();
-  for (const finding of [...known, findingOf(error, 'fatal')]) findings.layer('file')(finding);
+  const cause = findingOf(error, 'fatal');
+  // Every member has a database, so a directory without one is damaged.
+  if (isDirectoryKind(kind) && error.code === 'io.not-found') cause.affects = 'file';
+  const isDeclined = error instanceof UnsupportedError || error instanceof RefusedError;
+  if (isDeclined && !leavesUnchecked(cause)) cause.affects = 'format';
+  // An archive whose entries were all skipped is intact.
+  if (error.code === 'bundle.entry') cause.affects = 'access';
+  for (const finding of [...known, cause]) findings.layer('file')(finding);
   return {
     path,
     kind,
-    verdict: 'UNREADABLE',
+    verdict: findings.verdict(),
     damageCount: findings.damageCount,
     layers: findings.layers(),
     findings: findings.kept,
@@ -102,8 +122,20 @@ export function stepAfter({ code, hint }: ToolError): AdvisedStep {
   return { kind: code === 'bundle.command' ? 'check-command' : 'other-input' };
 }
 
-function stepForDirectory(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedStep {
-  if (findings.damageCount > 0) return { kind: 'do-not-start' };
+function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {
+  const { path, kind } = judged;
+  if (findings.verdict() === 'UNCHECKED') {
+    const hint = findings.kept.find(leavesUnchecked)?.hint;
+    return hint === undefined ? { kind: 'not-checked' } : { kind: 'hint', hint };
+  }
+  const alarmCount = findings.kept.filter(isCorruptAlarm).length;
+  if (alarmCount > 0 && alarmCount === findings.damageCount) return { kind: 'compare-members' };
+  return isDirectoryKind(kind) ? stepForDirectory(judged, findings) : stepForFile(path, kind, findings);
+}
+
+function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {
+  const cannotStart = starts.length > 0 && starts.every(({ obstacle }) => obstacle !== undefined);
+  if (findings.damageCount > 0 || cannotStart) return { kind: 'do-not-start' };
   if (kind === 'log directory') return { kind: 'check-directory' };
   const isFullyChecked = findings.layers().every(({ status }) => status === 'checked');
   return isFullyChecked ? { kind: 'start' } : { kind: 'check-all-layers', path };

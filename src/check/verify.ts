@@ -26,6 +26,7 @@ import {
   splitByLayer,
   walkDatabase,
 } from './database.ts';
+import { assertEtcdBuckets, hasDatabaseRemains } from './file-cause.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
@@ -36,6 +37,8 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
   isQuick?: boolean;
+  /** Whether an active CORRUPT alarm is damage. Otherwise it is a note, so that such data can still be rescued. */
+  isAlarmDamage?: boolean | undefined;
   /** Whether the input is a temporary copy. No other process writes to a copy. */
   isScratchCopy?: boolean;
   /** Findings from unpacking the input. */
@@ -95,11 +98,25 @@ async function verifyUntilUnchanged(
       return await new Pass({ path, input, options, findings }).run();
     } catch (error) {
       if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-      return unreadable(path, input.kind, error, options.damage);
+      return unreadable(path, input.kind, await withForeignFormat(error, input, options), options.damage);
     }
   };
   const report = await retryIfChanged(attempt, { tries: TRIES, signal: options.signal });
   return report === CHANGED ? changed(path, input.kind, input.database) : report;
+}
+
+/** Marks the error for a file without meta pages as one of format, unless the file was a database. */
+async function withForeignFormat(
+  error: ToolError,
+  { database, memberDir }: InputPaths,
+  { signal }: VerifyOptions,
+): Promise<ToolError> {
+  if (error.code !== 'bolt.meta.none' || error.affects || memberDir !== undefined) return error;
+  if (await hasDatabaseRemains(database, new Pacer({ signal }))) return error;
+  const { code, message, where = {} } = error;
+  const hint =
+    'the file is not data of etcd, or is encrypted: use another backup, and check the job that creates it';
+  return new ToolError(code, message, { where, hint, affects: 'format', cause: error });
 }
 
 interface Subject {
@@ -142,9 +159,12 @@ class Pass {
     this.#reportKnown();
     this.#checkSize(database);
     const state = await this.#walk(database, sinks, pacer);
-    if (digest) await this.#checkDigest(database, digest.result);
+    const isSealed = digest !== undefined && (await this.#checkDigest(database, digest.result));
+    // Every row of a LevelDB has a checksum.
+    if (this.#facts.keys !== undefined)
+      this.#facts.valuesWithoutChecksum = isSealed || this.#options.level ? 0 : this.#facts.keys;
     if (hasChanged(database)) return CHANGED;
-    if (this.#input.memberDir && this.#layers.has('log')) {
+    if (this.#hasWalCheck()) {
       if ((await this.#checkWal(database, state, pacer)) === CHANGED || hasChanged(database)) return CHANGED;
     }
     await this.#options.checkFacts?.(this.#facts, (finding) => this.#findings.layer('file')(finding));
@@ -156,6 +176,12 @@ class Pass {
     const { damage = [] } = this.#options;
     const [layer] = this.#layers;
     if (layer && damage.length > 0) damage.forEach(this.#findings.layer(layer));
+  }
+
+  /** Returns whether the WAL is checked. The rules for the WAL of an unsupported version are unknown. */
+  #hasWalCheck(): boolean {
+    const isSupported = this.#findings.kept.every(({ code }) => code !== 'schema.unsupported');
+    return this.#input.memberDir !== undefined && this.#layers.has('log') && isSupported;
   }
 
   #sink(layer: Layer): ((finding: Finding) => void) | undefined {
@@ -207,6 +233,8 @@ class Pass {
       return undefined;
     }
     checkMetas(bolt.source, bolt.metas, sinks.pages);
+    if (!this.#input.memberDir && sinks.schema && !bolt.isRootLost && !this.#hasPageDamage())
+      assertEtcdBuckets(bolt);
     const walk = await walkDatabase(bolt, sinks, pacer, { rowHash, follower });
     follower?.end(
       this.#findings
@@ -216,7 +244,10 @@ class Pass {
     const lines = level ? await this.#checkLevel(level, pacer) : accountDatabase(walk, database.contentSize);
     this.#bytes.push(...lines);
     for (const layer of walk.incomplete) this.#findings.noteIncomplete(layer);
-    const state = checkSchema(walk, sinks.schema ?? (() => {}));
+    const state = checkSchema(walk, (finding) => {
+      const isRaised = finding.code === 'schema.corrupt' && this.#options.isAlarmDamage;
+      sinks.schema?.(isRaised ? { ...finding, severity: 'lossy' } : finding);
+    });
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost) this.#facts = factsOf(walk, state, { isCopy: level !== undefined });
     this.#origin = originOf(
@@ -240,11 +271,15 @@ class Pass {
     checkSize(database, sink);
   }
 
-  async #checkDigest({ source, trailer, contentSize }: Database, digest: Promise<Uint8Array>): Promise<void> {
+  /** Returns whether the SHA-256 confirms the content. */
+  async #checkDigest(
+    { source, trailer, contentSize }: Database,
+    digest: Promise<Uint8Array>,
+  ): Promise<boolean> {
     const sink = this.#sink('file');
-    if (!sink || !trailer) return;
+    if (!sink || !trailer) return false;
     this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'checked' });
-    if (compareBytes(await digest, trailer) === 0) return;
+    if (compareBytes(await digest, trailer) === 0) return true;
     sink({
       code: 'backup.digest',
       severity: 'lossy',
@@ -252,6 +287,7 @@ class Pass {
       message: 'the content does not match the SHA-256 in the trailer: some byte of the file was changed',
       hint: digestHint(this.#path),
     });
+    return false;
   }
 
   #hasPageDamage(): boolean {
@@ -260,7 +296,7 @@ class Pass {
 
   #report({ trailer }: Database): VerifyReport {
     const kind = this.#input.kind === 'backup' && !trailer ? 'database' : this.#input.kind;
-    if (this.#input.memberDir && !this.#layers.has('log')) this.#bytes.push(...accountUnread(this.#input));
+    if (this.#input.memberDir && !this.#hasWalCheck()) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));
     if (!this.#layers.has('file') && kind === 'backup') {
       this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'skipped' });
@@ -286,7 +322,7 @@ function damagesTree(finding: Finding): boolean {
 function factsOf(walk: DatabaseWalk, state: SchemaState, { isCopy }: { isCopy: boolean }): Facts {
   const { history, bolt } = walk;
   const facts: Facts = {
-    ...versionFacts(state),
+    ...versionFacts(state, { isComplete: !walk.incomplete.has('schema') }),
     ...(isCopy ? {} : { pageSize: bolt.live.pageSize, txid: String(bolt.live.txid) }),
     ...(!walk.incomplete.has('schema') && { members: state.members.length, leases: walk.leases.count }),
   };

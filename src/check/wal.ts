@@ -19,9 +19,11 @@ import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
+import { unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
+import { receivedName } from '../member/start.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import type { SchemaState } from '../store/schema/state.ts';
@@ -29,6 +31,7 @@ import { VERSIONS } from '../store/versions.ts';
 import { checkPosition } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
 import type { Facts, StartReport } from './report.ts';
+import { olderVersionFinding } from './schema.ts';
 import { judgeStart } from './start.ts';
 
 export interface WalCheckOptions {
@@ -86,12 +89,30 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
   accountLog(wal.reader, bytes);
   const missing = missingCommitted(wal);
   if (missing) found('log.tail', 'lossy', missing);
+  const older = unsupportedVersionOf(state, wal);
+  if (older !== undefined) {
+    sink(olderVersionFinding(older, walDir));
+    addFacts(scan, facts);
+    return [];
+  }
   const obstacle = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
   checkSnapRecords(scan, input, found);
   reportUnreadable(unreadable, scan, sink);
   addFacts(scan, facts);
   if (obstacle !== undefined) return VERSIONS.map((version) => ({ version, obstacle }));
-  return state ? judgeStart(scan, state, found) : [];
+  return state ? judgeStart(scan, state, found, (index) => readReceived(index, wal, options)) : [];
+}
+
+/** Checks the database that came with the raft snapshot at `index`. Returns the reason why it is unusable, if any. */
+async function readReceived(
+  index: number,
+  wal: EffectiveWal,
+  { input, bytes, pacer }: WalCheckOptions,
+): Promise<string | undefined> {
+  const { checkReceived } = await import('./received-database.ts');
+  const snapDir = join(input.memberDir!, 'snap');
+  bytes.find(({ what }) => what === receivedName(index))!.status = 'checked';
+  return checkReceived({ snapDir, index, wal, pacer });
 }
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
@@ -139,7 +160,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
   if (comparison) {
     facts.revisionsAboveCompaction = comparison.revisionCount;
     facts.revisionsCompared = comparison.comparedCount;
-    facts.valuesWithoutChecksum = comparison.uncoveredCount;
+    facts.valuesWithoutChecksum &&= comparison.uncoveredCount;
     facts.keysCompared = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
   }
   return obstacle;
@@ -216,7 +237,7 @@ function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
     const size = entrySize(path);
     const parsed = name.endsWith('.snap') ? parseSnapName(name) : undefined;
     if (!parsed) {
-      bytes.push({ what: 'other files', bytes: size, status: 'skipped' });
+      bytes.push({ what: name.endsWith('.snap.db') ? name : 'other files', bytes: size, status: 'skipped' });
       reportOther(name, path, sink);
       continue;
     }
@@ -275,7 +296,7 @@ function addFacts({ wal: { reader }, snaps }: WalScan, facts: Facts): void {
     facts.logLastIndex = reader.lastIndex;
     facts.logLastTerm = reader.lastTerm;
   }
-  facts.logCommit = reader.state?.commit ?? 0;
+  if (reader.state) facts.logCommit = reader.state.commit;
   if (reader.end) facts.logEnd = reader.end.verdict;
   facts.raftSnapshots = snaps.length;
 }

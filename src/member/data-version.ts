@@ -33,7 +33,7 @@ export function dataVersionOf(
  */
 export function unsupportedVersionOf(
   schema: SchemaState | undefined,
-  wal: EffectiveWal | undefined,
+  wal: Pick<EffectiveWal, 'cluster'> | undefined,
 ): string | undefined {
   const inWal = wal?.cluster.events.findLast((event) => event.kind === 'version')?.version;
   const minors = [schema?.clusterVersion, inWal].flatMap((mark) => parseVersion(mark ?? '')?.minor ?? []);

@@ -9,7 +9,10 @@
 import { plural } from '../bytes/text/humanize.ts';
 import { formatId } from '../format/ids.ts';
 import type { Member } from '../format/proto/member-json.ts';
+import { CONF_CHANGE_TYPE } from '../format/proto/raftpb.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import type { EffectiveWal } from './effective-wal.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import type { Snap } from './snap-reader.ts';
 import { replayMembership } from './v2-membership.ts';
@@ -96,6 +99,17 @@ function countedStore({ store, confState: { voters, learners } }: Snap): V2Store
   const { members, ...rest } = store!;
   const counted = members.filter(({ id }) => voters.includes(id) || learners.includes(id));
   return { ...rest, members: counted.map((one) => ({ ...one, isLearner: learners.includes(one.id) })) };
+}
+
+/** Returns whether the owner of the WAL was removed. A member can stop before its database records the removal. */
+export function isRemoved(wal: EffectiveWal, schema: SchemaState): boolean {
+  const { members, removedMembers, consistentIndex = 0 } = schema;
+  const nodeId = wal.reader.metadata?.nodeId ?? 0n;
+  if (removedMembers.includes(nodeId)) return members.every(({ id }) => id !== nodeId);
+  return wal.cluster.events.some((event) => {
+    if (event.kind !== 'change' || event.index <= consistentIndex || event.index > wal.commit) return false;
+    return event.change.type === CONF_CHANGE_TYPE.removeNode && event.change.nodeId === nodeId;
+  });
 }
 
 /** Returns a note if the member has peers, because only they can show whether it has the last writes. */

@@ -90,16 +90,16 @@ export function recognise(path: string, options: RecogniseOptions = {}): InputPa
     if (!['snap', 'wal'].some((name) => isThere(join(memberDir, name)))) continue;
     return { kind, database: options.databaseCopy ?? memberDatabaseOf(memberDir), memberDir, walDir };
   }
+  const what =
+    listNames(path).length === 0
+      ? 'an empty directory'
+      : 'a directory, but neither a data directory nor a member directory';
   throw (
     mistakenDirectory(path) ??
-    new ToolError(
-      'kind.unknown',
-      `${path} is a directory, but neither a data directory nor a member directory`,
-      {
-        where: { file: path },
-        hint: 'pass the --data-dir of etcd, which contains member/',
-      },
-    )
+    new ToolError('kind.unknown', `${path} is ${what}`, {
+      where: { file: path },
+      hint: 'pass the --data-dir of etcd, which contains member/',
+    })
   );
 }
 

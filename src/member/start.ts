@@ -35,7 +35,7 @@ export type Start = { index: number; obstacle?: undefined } | { index?: undefine
 
 export function startOf(version: Version, directory: Directory): Start {
   const point = chooseSnap(version, directory);
-  const obstacle = obstacleAt(point.index, directory);
+  const obstacle = obstacleAt(point.index, directory) ?? lackOfVoters(version, directory);
   return obstacle === undefined ? { index: point.index } : { obstacle };
 }
 
@@ -77,6 +77,12 @@ function obstacleAt(index: number, directory: Directory): string | undefined {
     return `the WAL is committed up to entry ${directory.commit}, but ends at ${lastIndex}`;
   }
   return undefined;
+}
+
+/** Up to 3.6, raft learns its voters from committed entries. Without any, the server waits forever. */
+function lackOfVoters(version: Version, { commit, consistentIndex = 0 }: Directory): string | undefined {
+  if (commit > 0 || consistentIndex === 0 || !TRAITS[version].readsSnapFile) return undefined;
+  return `the database has applied entry ${consistentIndex}, but the WAL commits no entry, not even a member`;
 }
 
 /** Returns the file name of the database that a leader sent with the raft snapshot at `index`. */

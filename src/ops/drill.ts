@@ -124,7 +124,7 @@ function describeGood({ path, verdict, damageCount, findings, totalBytes }: Veri
   if (verdict === 'GOOD') return `GOOD, ${totalBytes} bytes accounted for`;
   if (verdict === 'GOOD with notes') return `GOOD with notes, ${totalBytes} bytes accounted for`;
   const first = findings[0];
-  throw new CorruptError(
+  throw new (verdict === 'DAMAGED' ? CorruptError : ToolError)(
     first?.code ?? 'unexpected',
     `${path} is ${verdict} (${damageCount} findings): ${first?.message ?? ''}`,
     {

@@ -2,7 +2,6 @@
 import { resolve, sep } from 'node:path';
 import { isThere } from '../bytes/disk/directory.ts';
 import type { RecoverAdvice } from '../check/advice.ts';
-import { worstOutcome } from '../check/outcome.ts';
 import type { Layer, VerifyReport } from '../check/report.ts';
 import { unreadable } from '../check/verdict.ts';
 import { type Affected, affectedBy, type ErrorCode, type Finding, ToolError } from '../errors.ts';
@@ -40,8 +39,9 @@ export function withRecoverCommand(report: VerifyReport, input: RecoverInput = {
   const { findings, next } = report;
   const { path = report.path, walDir } = input;
   const affects = (part: Affected): boolean => findings.some((finding) => affectedBy(finding) === part);
-  if ((worstOutcome([report]) !== 'damage' && !affects('disk')) || affects('path')) return report;
   const has = (code: ErrorCode): boolean => findings.some((finding) => finding.code === code);
+  const isForeign = affects('format') && report.totalBytes === 0;
+  if (!needsRecovery(report) && !affects('disk') && !isForeign) return report;
   const output = freeName(path);
   const advice = (
     reason: RecoverAdvice['reason'],
@@ -52,8 +52,7 @@ export function withRecoverCommand(report: VerifyReport, input: RecoverInput = {
   });
   if (has('backup.crlf')) return advice('after-step', { path: 'NEW' });
   if (has('bundle.bomb')) return advice('unpack-first', { path: 'UNPACKED' });
-  if (report.verdict === 'UNREADABLE' && affects('format'))
-    return advice('other-files', { path: 'BACKUP-OR-DATA-DIR' });
+  if (isForeign) return advice('other-files', { path: 'BACKUP-OR-DATA-DIR' });
   if (next.step && 'path' in next.step) return advice('alternative', { path, walDir });
   return advice(has('bolt.meta.none') ? 'search-pages' : 'damage', { path, walDir });
 }
@@ -64,7 +63,7 @@ export async function withRecoveryPlan(
   input: OpenedInput,
   walDir?: string,
 ): Promise<VerifyReport> {
-  if (!isDirectoryKind(report.kind) || worstOutcome([report]) !== 'damage' || input.isLocked())
+  if (!isDirectoryKind(report.kind) || !needsRecovery(report) || input.isLocked())
     return withRecoverCommand(report, { walDir });
   const command = { path: input.name, walDir, output: freeName(input.name) };
   try {
@@ -80,6 +79,11 @@ export async function withRecoveryPlan(
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     return { ...report, next: { recover: { reason: 'needs-backup', ...command } } };
   }
+}
+
+/** Returns whether the input has damage that `recover` can help with. It cannot tell which member is corrupt. */
+function needsRecovery({ verdict, next }: VerifyReport): boolean {
+  return verdict === 'DAMAGED' && next.step?.kind !== 'compare-members';
 }
 
 /** Returns a path for a recovered backup that does not exist and is outside the input. */

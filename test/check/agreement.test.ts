@@ -4,7 +4,7 @@ import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { grant, put, remove } from '../store/apply/state-machine.ts';
@@ -159,7 +159,7 @@ describe('below the last compaction', () => {
     assertLog(await verifyCompacted(member, 6), [/key "y" at revision 12 matches no entry /]);
   });
 
-  test('names a zeroed value beside a large WAL', async (t) => {
+  test('zeroed-page-inside-value: names the key beside a large WAL', async (t) => {
     const member = await memberWithKeys(t);
     member.misapply(swap('new', 'abc', 0), put('new', 'a\0c'));
     member.apply(put('big', 'x'.repeat(9 << 20)), remove('big'));
@@ -222,10 +222,24 @@ test('reports how many revisions were compared', async (t) => {
 describe('reports a remaining entry with', () => {
   const context = encodeMember({ ...MEMBER, id: 9n, peerUrls: ['http://other:2380'] });
   const { normal, confChange: change } = ENTRY_TYPE;
+  const request = (fields: Request): Uint8Array =>
+    internalRaftRequest.encode({ header: { id: 1n }, ...fields });
+  const addition = (peerUrls: string[]): Uint8Array =>
+    confChange.encode({ nodeId: 9n, context: encodeMember({ ...MEMBER, id: 9n, peerUrls }) });
   const entries: Record<string, [data: Uint8Array, type: number]> = {
     'a request of a newer version': [Uint8Array.of(0xa2, 0x01, 0x00), normal],
     'an unknown type of membership change': [confChange.encode({ type: 9, nodeId: 9n, context }), change],
     'member data that is not JSON': [confChange.encode({ nodeId: 9n, context: text('{') }), change],
+    'attributes without content': [request({ clusterMemberAttrSet: { memberId: MEMBER.id } }), normal],
+    'attributes of an unknown member': [
+      request({ clusterMemberAttrSet: { memberId: 9n, memberAttributes: { name: 'x' } } }),
+      normal,
+    ],
+    'a downgrade without a version': [request({ downgradeInfoSet: { enabled: true, ver: 'x' } }), normal],
+    'an invalid cluster version': [request({ clusterVersionSet: { ver: '3.6' } }), normal],
+    'an empty operation': [request({ txn: { success: [{ requestPut: put('a').put }, {}] } }), normal],
+    'a member without a peer URL': [addition([]), change],
+    'a member with an invalid peer URL': [addition(['other']), change],
     'no member data': [confChange.encode({ nodeId: 9n }), change],
     'the data of another member': [confChange.encode({ nodeId: 8n, context }), change],
     'the removal of the last voter': [
@@ -238,7 +252,8 @@ describe('reports a remaining entry with', () => {
       const member = await memberWithKeys(t);
       member.append(data, type);
       const report = await verify(await member.directory());
-      assertLog(report, [/^fatal agreement.entry: etcd cannot apply entry 13: /]);
+      const notes = name.includes('removal') ? [/^note schema.membership: .* was removed/] : [];
+      assertLog(report, [...notes, /^fatal agreement.entry: etcd cannot apply entry 13: /]);
       assert.ok(report.starts.every(({ obstacle }) => obstacle !== undefined));
     });
   }

@@ -98,8 +98,8 @@ describeCases('fields of meta', [
   ],
   ['schema.meta', 'lossy', /^term is 0$/, meta({ term: encodeIndex(0) })],
   [
-    'schema.version',
-    'lossy',
+    'schema.unsupported',
+    'fatal',
     /storage version 3\.9\.0 is not known/,
     meta({ storageVersion: text('3.9.0') }),
   ],
@@ -160,7 +160,7 @@ describeCases('the cluster', [
     { buckets: { alarm: [[alarmMember.encode({ memberId: MEMBER.id, alarm: 1 }), text('')]] } },
   ],
   [
-    'schema.alarm',
+    'schema.corrupt',
     'note',
     /alarm CORRUPT of member abc/,
     { buckets: { alarm: [[alarmMember.encode({ memberId: 0xabcn, alarm: 2 }), text('')]] } },

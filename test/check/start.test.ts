@@ -7,7 +7,7 @@ import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
 import { type DatabaseSpec, metaRows, text } from '../store/database-builder.ts';
 import { scratch } from '../support/scratch.ts';
-import { type MemberSpec, plantMember, SEGMENT_0, unpackSparsely } from './directories.ts';
+import { type MemberSpec, plant, plantMember, SEGMENT_0, unpackSparsely } from './directories.ts';
 
 /** A snapshot record at 15, and a WAL whose segment before entry 12 can be purged. */
 const PURGED: MemberSpec = { log: { cutAt: 12, snapshots: [{ index: 15, term: 2 }] } };
@@ -203,7 +203,7 @@ describe('a server could not start', () => {
   });
 
   test('from data of a version this build does not know', async (t) => {
-    const { finding } = await judge(t, { database: schema('3.9.0', '3.9.0') });
-    assert.match(finding ?? '', /^lossy: etcd 3\.7 cannot start: the storage version is 3\.9\.0/);
+    const { verdict, starts } = await verify(plant(t, { database: schema('3.9.0', '3.9.0') }).directory);
+    assert.deepEqual([verdict, starts], ['UNCHECKED', []]);
   });
 });

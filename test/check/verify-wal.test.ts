@@ -42,8 +42,8 @@ test('notes an unreadable database, and still checks the WAL', async (t) => {
   assert.equal(report.verdict, 'GOOD with notes');
 });
 
-test('reports UNREADABLE for a path without a WAL', async (t) => {
-  assert.equal((await verifyWal(scratch(t))).verdict, 'UNREADABLE');
+test('reports UNCHECKED for a path without a WAL', async (t) => {
+  assert.equal((await verifyWal(scratch(t))).verdict, 'UNCHECKED');
   assert.equal((await verifyWal('/nonexistent')).findings[0]!.code, 'io.not-found');
 });
 

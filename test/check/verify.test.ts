@@ -228,6 +228,7 @@ describe('unreadable inputs', () => {
     ['a big-endian file', (t) => fileOf(t, bigEndian()), 'database', 'bolt.big-endian'],
     ['a data directory without database', dirWithoutDatabase, 'data directory', 'io.not-found'],
   ];
+  const damaged = ['an empty file', 'both metas destroyed', 'a data directory without database'];
   for (const [what, make, kind, code] of cases) {
     test(what, async (t) => {
       const path = make(t);
@@ -235,7 +236,7 @@ describe('unreadable inputs', () => {
       const report = await verify(path, { onFinding: (finding) => streamed.push(finding.code) });
       assert.deepEqual(
         [report.verdict, report.kind, report.path, report.damageCount],
-        ['UNREADABLE', kind, path, 1],
+        [damaged.includes(what) ? 'DAMAGED' : 'UNCHECKED', kind, path, 1],
       );
       assert.deepEqual(codes(report), [`file ${code}`]);
       assert.deepEqual([report.findings[0]!.severity, streamed], ['fatal', [code]]);
@@ -372,7 +373,7 @@ describe('the next step', () => {
     ['GOOD with notes', () => fixture('snap/snap-3.4.db'), /can be restored/],
     ['DAMAGED', (t) => fileOf(t, buildDatabase(bad)), /use another backup if you have one/],
     ['DAMAGED', (t) => member(t, bad), /do not start a server on it/],
-    ['UNREADABLE', (t) => fileOf(t, Buffer.from('x')), /use another backup/],
+    ['UNCHECKED', (t) => fileOf(t, Buffer.from('x')), /use another backup/],
   ];
   for (const [verdict, make, next] of cases) {
     test(`${verdict}: ${next.source}`, async (t) => {

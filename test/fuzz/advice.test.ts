@@ -95,7 +95,9 @@ const NOT_DAMAGE = new Set([
   // Errors of other commands.
   ...['agreement.cluster', 'bolt.not-found', 'log.database-behind', 'mvcc.compacted', 'mvcc.future'],
   // An unsupported file.
-  'bolt.big-endian',
+  ...['bolt.big-endian', 'schema.unsupported'],
+  // The advice is `compare`: the files of one member do not show whether it is the wrong one.
+  'schema.corrupt',
 ]);
 
 /** Draws that are tried first, because each reached a new code. The test prints the current list. */

@@ -96,32 +96,32 @@ const file =
     writeFileSync(path, bytes());
 
 const INPUTS: readonly BadInput[] = [
-  { name: 'nothing there', make() {}, verdict: 'UNREADABLE', code: 'io.not-found' },
-  { name: 'an empty file', make: file(() => Buffer.alloc(0)), verdict: 'UNREADABLE', code: 'kind.empty' },
-  { name: 'one byte', make: file(() => Buffer.from('x')), verdict: 'UNREADABLE', code: 'bolt.meta.none' },
+  { name: 'nothing there', make() {}, verdict: 'UNCHECKED', code: 'io.not-found' },
+  { name: 'an empty file', make: file(() => Buffer.alloc(0)), verdict: 'DAMAGED', code: 'kind.empty' },
+  { name: 'one byte', make: file(() => Buffer.from('x')), verdict: 'UNCHECKED', code: 'bolt.meta.none' },
   {
     name: '32 bytes: a trailer of nothing',
     make: file(() => Buffer.alloc(32, 7)),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'bolt.meta.none',
   },
   {
     name: 'text',
     make: file(() => Buffer.from('apiVersion: v1\n'.repeat(1000))),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'bolt.meta.none',
   },
-  { name: 'zeros', make: file(() => Buffer.alloc(1 << 16)), verdict: 'UNREADABLE', code: 'bolt.meta.none' },
+  { name: 'zeros', make: file(() => Buffer.alloc(1 << 16)), verdict: 'DAMAGED', code: 'bolt.meta.none' },
   {
     name: 'random bytes',
     make: file(() => new Random(1).bytes(1 << 16)),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'bolt.meta.none',
   },
   {
     name: 'a big-endian database',
     make: file(() => bigEndian(database())),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'bolt.big-endian',
   },
   {
@@ -135,7 +135,7 @@ const INPUTS: readonly BadInput[] = [
   {
     name: 'a page size of 3000',
     make: file(() => withMetas(database(), { pageSize: 3000 })),
-    verdict: 'UNREADABLE',
+    verdict: 'DAMAGED',
     code: 'bolt.meta.none',
   },
   {
@@ -162,13 +162,13 @@ const INPUTS: readonly BadInput[] = [
   {
     name: 'an empty directory',
     make: (path) => mkdirSync(path),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'kind.unknown',
   },
   {
     name: 'a data directory without a database',
     make: (path) => directoryWith(path, () => {}),
-    verdict: 'UNREADABLE',
+    verdict: 'DAMAGED',
     code: 'io.not-found',
     thrown: 'kind.unknown',
     thrownBy: { hashkv: 'wal.sequence' },
@@ -176,7 +176,7 @@ const INPUTS: readonly BadInput[] = [
   {
     name: 'a directory for a database',
     make: (path) => directoryWith(path, (db) => mkdirSync(db)),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'io.not-a-file',
     // A directory at this path is taken to be a LevelDB.
     thrown: 'level.current',
@@ -184,25 +184,25 @@ const INPUTS: readonly BadInput[] = [
   {
     name: 'a link to nowhere',
     make: (path) => symlinkSync('nowhere', path),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'io.not-found',
   },
   {
     name: 'a link to itself',
     make: (path) => symlinkSync(path, path),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'io.failed',
   },
   {
     name: 'a device',
     make: (path) => symlinkSync('/dev/null', path),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'io.not-a-file',
   },
   {
     name: 'a pipe',
     make: (path) => execFileSync('mkfifo', [path]),
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'io.not-a-file',
   },
   {
@@ -211,7 +211,7 @@ const INPUTS: readonly BadInput[] = [
       writeFileSync(path, snapshot());
       chmodSync(path, 0);
     },
-    verdict: 'UNREADABLE',
+    verdict: 'UNCHECKED',
     code: 'io.permission',
     skip: IS_ROOT && 'needs a user other than root',
   },

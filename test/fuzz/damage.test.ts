@@ -41,7 +41,7 @@ function bytesOf({ bytes, map }: Base, edit: Edit, way: Way): Uint8Array | undef
   return way === 'as it is' ? damage(sealed(content), edit) : sealed(damage(content, edit));
 }
 
-const isDamaged = ({ verdict }: VerifyReport): boolean => verdict === 'DAMAGED' || verdict === 'UNREADABLE';
+const isDamaged = ({ verdict }: VerifyReport): boolean => verdict === 'DAMAGED';
 
 /**
  * Checks that defrag does not hide damage. It reads neither the other meta page nor the freelist, and copies bucket

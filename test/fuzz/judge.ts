@@ -268,7 +268,7 @@ interface Subject {
   map: DatabaseMap;
 }
 
-const isDamaged = ({ verdict }: VerifyReport): boolean => verdict === 'DAMAGED' || verdict === 'UNREADABLE';
+const isDamaged = ({ verdict }: VerifyReport): boolean => verdict === 'DAMAGED';
 
 export const list = (findings: readonly Finding[]): string =>
   findings
@@ -296,7 +296,7 @@ export function settle(
   }
   const { label, isStructural, pages } = judgement;
   const findings = report.findings.filter(({ layer }) => layer !== 'file');
-  if (report.verdict === 'UNREADABLE' || findsIt(judgement, findings)) return ['found', label];
+  if (report.totalBytes === 0 || findsIt(judgement, findings)) return ['found', label];
   if (!isStructural) return [isDamaged(report) ? 'found' : 'passed', label];
   assert.ok(
     !isDamaged(report),

@@ -122,7 +122,7 @@ test('requires a choice among several databases and ignores links beside them', 
   const { hash } = await hashKV(join(path, 'b.db'), newest, context);
   assert.equal(hash, (await hashKV(given('b.db', backup), newest, context)).hash);
   await assert.rejects(hashKV(join(path, 'c.db'), newest, context), { code: 'io.not-found' });
-  assert.equal((await verifySnapshot(path, {}, context)).verdict, 'UNREADABLE');
+  assert.equal((await verifySnapshot(path, {}, context)).verdict, 'UNCHECKED');
 });
 
 test('lists paths that select a database in a nested archive', async () => {

@@ -87,7 +87,7 @@ test('distinguishes a truncated download from a damaged part', async (t) => {
   assert.deepEqual(damaged.slice(0, 2), ['DAMAGED', 'bundle.part']);
   assert.ok(damaged.includes('bolt.page.id') && damaged.includes('backup.digest'), String(damaged));
   // Only the manifest remains.
-  assert.deepEqual(await judge(await tarGz(entries.slice(0, 1))), ['UNREADABLE', 'bundle.part']);
+  assert.deepEqual(await judge(await tarGz(entries.slice(0, 1))), ['DAMAGED', 'bundle.part']);
   const twice = [...entries, { name: 'member/wal/x', bytes: Buffer.from('x') }];
   assert.deepEqual(await judge(await tarGz(twice)), ['DAMAGED', 'bundle.part']);
 });
@@ -201,7 +201,7 @@ test('reports several databases and nested archives', async (t) => {
   assert.deepEqual((await judge([{ name: 'b', bytes: half }])).slice(0, 2), ['DAMAGED', 'backup']);
   const one: Entry = { name: 'member/snap/db', bytes: bytes.subarray(0, -32) };
   assert.deepEqual(await judge([one]), ['GOOD', 'database']);
-  const several = ['UNREADABLE', 'unknown', 'kind.several'];
+  const several = ['UNCHECKED', 'unknown', 'kind.several'];
   assert.deepEqual(await judge([one, { name: 'b', bytes }]), several);
   const backups = ['a', 'b'].map((name) => ({ name, bytes }));
   assert.deepEqual(await judge(backups), several);
@@ -238,7 +238,7 @@ test('verifies the output of a command', async () => {
   );
   assert.equal(report.verdict, 'GOOD');
   const failed = await verifySnapshot('printf x; exit 3', { isCommand: true }, context);
-  assert.equal(failed.verdict, 'UNREADABLE');
+  assert.equal(failed.verdict, 'UNCHECKED');
   assert.equal(failed.findings[0]?.code, 'bundle.command');
 });
 
@@ -252,7 +252,7 @@ test('does not pass over a database or a WAL beside a good backup', async (t) =>
     const path = join(scratch(t), 'backups.tar');
     writeFileSync(path, tarOf({ 'good.db': backup, [name]: content }));
     const { verdict, findings } = await verifySnapshot(path, {}, context);
-    assert.deepEqual([verdict, findings[0]?.code], ['UNREADABLE', 'kind.several'], name);
+    assert.deepEqual([verdict, findings[0]?.code], ['UNCHECKED', 'kind.several'], name);
   }
 });
 

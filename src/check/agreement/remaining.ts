@@ -3,14 +3,17 @@ import { CorruptError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { decodeMemberChange } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
+import type { InternalRaftRequest, RequestOp } from '../../format/proto/rpcpb.ts';
+import { parseUrls } from '../../format/urls.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import { entriesToApply } from '../../member/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
+import { isSemanticVersion, schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
-import { v3RequestOf, writeOf } from './writes.ts';
+import { flatten, v3RequestOf, writeOf } from './writes.ts';
 
 /** Reports the first entry on which etcd would panic. */
 export async function checkRemaining({ rows, schema, wal, sink, pacer }: Subject): Promise<void> {
@@ -20,8 +23,9 @@ export async function checkRemaining({ rows, schema, wal, sink, pacer }: Subject
     hasTerm: false,
     passwordCost: THROWAWAY_PASSWORD_COST,
   });
+  const memberIds = knownMemberIds({ schema, wal });
   for (const entry of entriesToApply(wal, applier)) {
-    const problem = tryApply(entry, applier);
+    const problem = tryApply(entry, applier, memberIds);
     if (problem !== undefined) {
       const message = `etcd cannot apply entry ${entry.index}: ${problem}`;
       return sink({ code: 'agreement.entry', severity: 'fatal', where: entry.at, message });
@@ -30,17 +34,47 @@ export async function checkRemaining({ rows, schema, wal, sink, pacer }: Subject
   }
 }
 
+/** Ids of all members, past and present. Undefined if the files may lack some. */
+type MemberIds = ReadonlySet<bigint> | undefined;
+
+function knownMemberIds({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): MemberIds {
+  const { members, removedMembers, confState } = schema;
+  if (!schemaTraitsOf(schema).keepsBucketsCurrent) return undefined;
+  const changed = wal.cluster.events.flatMap((event) => (event.kind === 'change' ? event.change.nodeId : []));
+  const inRaft = confState ? [...confState.voters, ...confState.learners] : [];
+  return new Set([...members.map(({ id }) => id), ...removedMembers, ...inRaft, ...changed]);
+}
+
+/**
+ * Returns the fault of a request that etcd validates before it writes the entry, and applies without a check. Source:
+ * etcd v3.6 server/etcdserver/apply/apply.go, server/etcdserver/txn/txn.go.
+ */
+function faultOf(request: InternalRaftRequest, memberIds: MemberIds): string | undefined {
+  const { txn, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
+  const isEmpty = (op: RequestOp): boolean => !op.requestPut && !op.requestRange && !op.requestDeleteRange;
+  if (txn && flatten({ requestTxn: txn }).some(isEmpty)) return 'its transaction has an empty operation';
+  if (attributes) {
+    const member = `member ${formatId(attributes.memberId)}`;
+    if (!attributes.memberAttributes) return `the attributes of ${member} have no content`;
+    if (memberIds?.has(attributes.memberId) === false) return `it sets attributes of the unknown ${member}`;
+  }
+  const version = downgradeInfoSet?.enabled ? downgradeInfoSet.ver : clusterVersionSet?.ver;
+  const isValid = version === undefined || isSemanticVersion(version);
+  return isValid ? undefined : `${JSON.stringify(version)} is not a version`;
+}
+
 /**
  * Applies an entry in memory. Returns the reason why etcd could not apply it, or undefined if etcd would apply it or
  * reject it with an ordinary error.
  */
-function tryApply(entry: WalEntry, applier: Applier): string | undefined {
+function tryApply(entry: WalEntry, applier: Applier, memberIds: MemberIds): string | undefined {
   try {
     if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, applier);
     // Writes are only decoded, because etcd can apply or reject any write that decodes. Applying them would require
     // building the key index.
-    if (!writeOf(v3RequestOf(entry))) applier.apply(entry, entry.at);
-    return undefined;
+    const request = v3RequestOf(entry);
+    if (!writeOf(request)) applier.apply(entry, entry.at);
+    return request && faultOf(request, memberIds);
   } catch (error) {
     if (error instanceof CorruptError) return error.message;
     throw error;
@@ -62,8 +96,13 @@ function tryChange(entry: WalEntry, applier: Applier): string | undefined {
       ? `it removes ${member}, the last voter`
       : undefined;
   if (!context?.length) return `the change of ${member} has no member data`;
-  const { id } = decodeMemberChange(context);
-  return rejection || id === nodeId
-    ? undefined
-    : `the change of ${member} holds the data of member ${formatId(id)}`;
+  const { id, peerUrls, isPromote } = decodeMemberChange(context);
+  if (rejection) return undefined;
+  if (id !== nodeId) return `the change of ${member} holds the data of member ${formatId(id)}`;
+  if (isPromote) return undefined;
+  parseUrls(
+    peerUrls,
+    (why) => new CorruptError('apply.confchange', `${member} has an invalid peer URL: ${why}`),
+  );
+  return peerUrls.length === 0 ? `${member} has no peer URL` : undefined;
 }

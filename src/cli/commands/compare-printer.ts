@@ -69,7 +69,7 @@ function memberText(member: ComparedMember): string {
   let text = `${path}: ${verdict}\n`;
   if (damage)
     text += line('damage', `${damage.message}${damageCount > 1 ? `, and ${damageCount - 1} more` : ''}`);
-  if (verdict === 'UNREADABLE') return text;
+  if (!member.isRead) return text;
   const whose = memberId === undefined ? kind : `${memberId.toString(16)}${name && `, ${name}`}`;
   text += line('member', `${whose}, of ${clusterText(member)}`);
   if (revision > 0) {

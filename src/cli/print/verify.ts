@@ -55,7 +55,7 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
         `${what} ${withCommas(size)}${status === 'skipped' ? ' (skipped)' : ''}`,
     );
     text += reportLine('bytes', `${parts.join(' + ')} = ${withCommas(totalBytes)}`);
-    text += comparedLine(report);
+    text += comparedLine(report) + uncoveredLine(report);
     for (const { version, from, obstacle } of report.starts) {
       text += reportLine(
         `etcd ${version}`,
@@ -68,7 +68,8 @@ export function verifySummary(report: VerifyReport, shownFindings: number): stri
     verdict === 'DAMAGED'
       ? ` (${withCommas(report.damageCount)} finding${report.damageCount === 1 ? '' : 's'})`
       : '';
-  return `${text}${verdict}${damage}: ${adviceText(next)}\n`;
+  const alarms = report.facts.alarms?.map((name) => `, alarm ${name} is active`).join('') ?? '';
+  return `${text}${verdict}${damage}${alarms}: ${adviceText(next)}\n`;
 }
 
 function describeCluster({
@@ -93,23 +94,27 @@ function comparedLine({ facts }: VerifyReport): string {
   );
 }
 
+function uncoveredLine({
+  facts: { valuesWithoutChecksum: count = 0, keys = 0 },
+  damageCount,
+}: VerifyReport): string {
+  if (count === 0 || damageCount > 0) return '';
+  return reportLine('values', `no checksum covers ${withCommas(count)} of ${plural(keys, 'live value')}`);
+}
+
 function describeContent({ kind, facts, layers }: VerifyReport): string {
   const version = `, storage version ${facts.storageVersion ?? 'not read'}`;
   const parts = [kind === 'log directory' ? kind : `${kind}${version}`];
   if (facts.revision !== undefined) {
-    const compact =
-      facts.compactRevision === undefined ? 'never compacted' : `compacted at ${facts.compactRevision}`;
+    const never = facts.members === undefined ? 'compaction unknown' : 'never compacted';
+    const compact = facts.compactRevision === undefined ? never : `compacted at ${facts.compactRevision}`;
     parts.push(`revision ${facts.revision} (${compact})`, `${facts.keys} keys in ${facts.records} records`);
-  } else if (
-    facts.storageVersion !== undefined &&
-    layers.some(({ layer, status }) => layer === 'content' && status === 'incomplete')
-  )
+  } else if (layers.some(({ layer, status }) => layer === 'content' && status === 'incomplete'))
     parts.push('revision and number of keys unknown');
   if (facts.consistentIndex !== undefined) parts.push(`consistent index ${facts.consistentIndex}`);
   if (facts.logEnd !== undefined) {
-    parts.push(
-      `WAL to entry ${facts.logLastIndex ?? 0} (committed: ${facts.logCommit}, end: ${facts.logEnd})`,
-    );
+    const wal = facts.logLastIndex === undefined ? 'no WAL entry read' : `WAL to entry ${facts.logLastIndex}`;
+    parts.push(`${wal} (committed: ${facts.logCommit ?? 'unknown'}, end: ${facts.logEnd})`);
   }
   return parts.join(', ');
 }

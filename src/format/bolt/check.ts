@@ -126,9 +126,10 @@ export class PageChecker {
     { severity = 'lossy', key }: { severity?: Severity; key?: string | undefined } = {},
   ): void {
     const where = { ...this.whereOf(page, at), ...(key !== undefined && { key }) };
-    if (!this.#report) throw new CorruptError(code, message, { where, ...this.context });
-    this.hasDamage ||= severity !== 'note';
-    this.#report({ code, severity, where, message, ...this.context });
+    const isDamage = severity !== 'note';
+    if (!this.#report && isDamage) throw new CorruptError(code, message, { where, ...this.context });
+    this.hasDamage ||= isDamage;
+    this.#report?.({ code, severity, where, message, ...this.context });
   }
 
   /** Checks and claims a branch or leaf. Returns whether its elements are readable. */

@@ -110,8 +110,11 @@ function decodeSlot(bytes: Uint8Array, at: number, page: number, offset: number)
 
 const hex = (value: number | bigint): string => `0x${value.toString(16)}`;
 
-function isPageSize(size: number): boolean {
-  return size >= PAGE_SIZE_MIN && size <= PAGE_SIZE_MAX && (size & (size - 1)) === 0;
+/** Returns whether bbolt can use pages of this size. */
+export function isPageSize(size: number): boolean {
+  return (
+    Number.isInteger(size) && size >= PAGE_SIZE_MIN && size <= PAGE_SIZE_MAX && (size & (size - 1)) === 0
+  );
 }
 
 function slotAt(source: Source, offset: number, page: number): MetaSlot {
@@ -157,7 +160,16 @@ export function hasMagic(source: Source): boolean {
 
 function noMeta(source: Source, first: MetaSlot): CorruptError | UnsupportedError {
   if (source.size >= META_END) {
-    const magic = META_LAYOUT.decode(readAt(source, HEADER_SIZE, META_LAYOUT.size)).magic;
+    const bytes = readAt(source, HEADER_SIZE, META_LAYOUT.size);
+    const { magic, version, checksum } = META_LAYOUT.decode(bytes);
+    if (magic === MAGIC && version !== FORMAT_VERSION && checksum === fnv64(bytes, 0, CHECKSUM_OFFSET)) {
+      const message = `${source.name} has bbolt format ${version}, but etcdkit reads only format ${FORMAT_VERSION}`;
+      return new UnsupportedError('bolt.meta.version', message, {
+        where: { file: source.name, offset: HEADER_SIZE },
+        affects: 'format',
+        upstream: 'version mismatch',
+      });
+    }
     if (magic === MAGIC_SWAPPED) {
       return new UnsupportedError('bolt.big-endian', `${source.name} was written on a big-endian machine`, {
         where: { file: source.name, offset: HEADER_SIZE },

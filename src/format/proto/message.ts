@@ -120,6 +120,7 @@ function malformed(name: string, error: unknown, where: Where): unknown {
   return new CorruptError('proto.malformed', `${name} does not decode: ${error.message}`, {
     where: { ...where, ...error.where, ...(field === undefined ? {} : { field: `${name}.${field}` }) },
     cause: error,
+    ...(error.affects && { affects: error.affects }),
   });
 }
 
@@ -165,7 +166,8 @@ function settleAbsent(plan: Plan, into: Loose): void {
 }
 
 function inField(key: string, error: unknown): unknown {
-  if (!(error instanceof CorruptError)) return error;
+  // The path of a field that is nested too deeply would have thousands of names.
+  if (!(error instanceof CorruptError) || error.affects === 'format') return error;
   const inner = error.where?.field;
   const field = inner === undefined ? key : `${key}.${inner}`;
   return new CorruptError(error.code, error.message, {

@@ -168,9 +168,10 @@ export const downgradeVersionTestRequest = message('etcdserverpb.DowngradeVersio
 
 /**
  * Maximum nesting depth of a request in the WAL. It is higher than the limit for client requests, so that every
- * accepted request can be decoded from the WAL. etcd itself has no limit.
+ * accepted request can be decoded from the WAL. Each level of a transaction counts twice. etcd accepts as many levels
+ * as `--max-txn-ops`; the stack of Node.js limits this value.
  */
-const LOGGED_DEPTH_MAX = 400;
+const LOGGED_DEPTH_MAX = 2100;
 
 /** The data of a normal entry since 3.0. One request field is set in addition to `header`. */
 export const internalRaftRequest = message(

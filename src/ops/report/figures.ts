@@ -1,8 +1,7 @@
 /** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
 import type { WalkFollower } from '../../check/database.ts';
-import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
-import { type ErrorCode, ToolError } from '../../errors.ts';
+import { type ErrorCode, isInaccessible, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import type { PageMap } from '../inspect/db/map-cells.ts';
@@ -69,8 +68,9 @@ export async function gatherFigures(
 }
 
 function assertAccessible(report: VerifyReport): void {
-  if (report.verdict !== 'UNREADABLE' || worstOutcome([report]) !== 'failed') return;
-  const { code, message, ...details } = report.findings.at(-1)!;
+  const cause = report.findings.at(-1);
+  if (report.verdict !== 'UNCHECKED' || report.totalBytes > 0 || !isInaccessible(cause!)) return;
+  const { code, message, ...details } = cause!;
   throw new ToolError(code, message, details);
 }
 

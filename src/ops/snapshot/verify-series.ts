@@ -1,4 +1,5 @@
 /** `snapshot verify` over all its operands: expands directories of backups, verifies each file, and summarizes. */
+import { listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { ToolError } from '../../errors.ts';
 import { type BackupList, isRemoved, listBackups, type SkippedFile } from '../../input/backup-list.ts';
@@ -52,7 +53,9 @@ export async function verifySeries(
 }
 
 function noBackupError(path: string): ToolError {
-  return new ToolError('io.not-found', `${path} contains no backup and is not a data directory`, {
+  const problem =
+    listNames(path).length === 0 ? 'is an empty directory' : 'contains no backup and is not a data directory';
+  return new ToolError('io.not-found', `${path} ${problem}`, {
     where: { file: path },
     hint: 'pass the directory that contains the backups, or the one that contains member/',
   });

@@ -16,7 +16,7 @@ import {
 } from '../verdict.ts';
 
 export interface VerifySnapshotOptions
-  extends Pick<VerifyOptions, 'follower'>, Omit<InputOptions, 'skipsLevelCopy'> {
+  extends Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>, Omit<InputOptions, 'skipsLevelCopy'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
   /** Whether to check only the WAL. The input may then be a directory of segments. */
@@ -37,7 +37,11 @@ export async function verifySnapshot(
   try {
     using input = await openInput(path, options, context);
     const checked = await input.withDisplayPaths(
-      verifyOpened(input, { ...options, onFinding: (_name, finding) => onFinding(finding) }),
+      verifyOpened(input, {
+        ...options,
+        isAlarmDamage: true,
+        onFinding: (_name, finding) => onFinding(finding),
+      }),
     );
     if (options.isWalOnly) return { ...withRecoverCommand(checked, options), path };
     const report = {
@@ -83,6 +87,7 @@ async function check(
     progress: progress?.(`verifying ${name}`),
     onFinding,
     follower: options.follower,
+    isAlarmDamage: options.isAlarmDamage,
     checkFacts: await loadFactCheck(input, options),
   });
   return reportForEngine(report, input);

@@ -63,7 +63,7 @@ export async function findAgreement(
 }
 
 const holds = (member: ComparedMember, revision: number): boolean =>
-  member.verdict !== 'UNREADABLE' && member.revision >= revision && member.compactRevision <= revision;
+  member.isRead && member.revision >= revision && member.compactRevision <= revision;
 
 /** Returns the revision that is available on the most members. In a tie, the highest revision wins. */
 function commonRevision(members: readonly ComparedMember[]): number {

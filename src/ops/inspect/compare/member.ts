@@ -23,6 +23,8 @@ export interface WalPosition {
 }
 
 export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 'verdict' | 'damageCount'> {
+  /** Whether the database could be opened. */
+  isRead: boolean;
   /** Whether a server has the database open. */
   isRunning: boolean;
   /** First finding, if the member is damaged. */
@@ -58,13 +60,14 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
  */
 export async function examineMember(input: OpenedInput): Promise<ComparedMember> {
   const { name: path, files } = input;
-  const { kind, verdict, damageCount, findings, facts } = await verifyOpened(input);
+  const { kind, verdict, damageCount, findings, facts, totalBytes } = await verifyOpened(input);
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });
   const isPartMissing = damage?.code === 'io.not-found' && files.memberDir !== undefined;
   if (damage && isInaccessible(damage) && !isPartMissing) throw errorOf(damage);
 
-  const stored = verdict === 'UNREADABLE' ? undefined : readStored(files.database);
+  const isRead = totalBytes > 0;
+  const stored = isRead ? readStored(files.database) : undefined;
   const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];
@@ -77,6 +80,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     path,
     kind,
     verdict,
+    isRead,
     damageCount,
     damage,
     isRunning: input.isLocked(),

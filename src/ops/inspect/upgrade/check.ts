@@ -9,6 +9,7 @@ import { type Finding, ToolError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
 import { openInput, type OpenedInput } from '../../../input/input.ts';
 import { ClusterLog } from '../../../member/cluster-log.ts';
+import { unsupportedVersionOf } from '../../../member/data-version.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
 import { clusterOf } from '../../../member/membership.ts';
 import type { InputKind } from '../../../member/paths.ts';
@@ -18,7 +19,7 @@ import { parseVersion, type Version } from '../../../store/versions.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from './input.ts';
-import { judgeOrder } from './order.ts';
+import { judgeOlder, judgeOrder } from './order.ts';
 import { judgeState } from './state.ts';
 
 export interface UpgradeCheckOptions {
@@ -89,7 +90,9 @@ async function checkOpened(
   for (const finding of [...data.findings, ...known]) report(finding);
   const { input, isRunning, schema, member } = read;
   const whole = member instanceof ToolError ? undefined : member;
-  const from = writerOf({ schema, log: whole?.state.log ?? new ClusterLog() });
+  const log = whole?.state.log ?? new ClusterLog();
+  const older = unsupportedVersionOf(schema, { cluster: log });
+  const from = older === undefined ? writerOf({ schema, log }) : undefined;
   const canFix = (version: Version): boolean =>
     !whole || divergenceOf(parseVersion(version)!, whole.state, { hasFix: true }).length === 0;
   const situation: Situation = { path, input, walDir, from: from ?? to, to, canFix };
@@ -101,6 +104,7 @@ async function checkOpened(
     ...(member instanceof ToolError ? [unreadable(member, situation)] : []),
     ...judgeFiles(read, situation, learnersMax),
     ...judgeState(read, { to, quotaBytes }),
+    ...(older === undefined ? [] : [judgeOlder(older, to)]),
     ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount }, ask) : []),
   ];
   return {

@@ -3,7 +3,7 @@
  * minor versions. The rules were tested on three-member clusters.
  */
 import type { Finding } from '../../../errors.ts';
-import { compareVersions, type Version, VERSIONS } from '../../../store/versions.ts';
+import { compareVersions, parseVersion, type Version, VERSIONS } from '../../../store/versions.ts';
 
 interface UpgradeRules {
   /** Minimum patch release that etcd's upgrade guide requires on every member before the upgrade. */
@@ -66,4 +66,17 @@ export function judgeOrder(
     });
   }
   return findings;
+}
+
+/** Returns the finding for data of a version, such as `3.2`, that is older than all known ones. */
+export function judgeOlder(from: string, to: Version): Finding {
+  const first = parseVersion(from)!.minor;
+  const path = Array.from({ length: parseVersion(to)!.minor - first + 1 }, (_, i) => `3.${first + i}`);
+  return {
+    code: 'upgrade.order',
+    severity: 'fatal',
+    where: {},
+    message: `written by etcd ${from}, which is older than etcdkit supports; etcd must move one minor version at a time: ${path.join(' → ')}`,
+    hint: `upgrade to etcd ${VERSIONS[0]} first, and check again`,
+  };
 }

@@ -11,6 +11,7 @@ function member(id: bigint, over: Partial<ComparedMember> = {}): ComparedMember 
     path: `m${id}`,
     kind: 'data directory',
     verdict: 'GOOD',
+    isRead: true,
     damageCount: 0,
     damage: undefined,
     isRunning: false,

@@ -1,0 +1,47 @@
+/** Checks the database from a leader, `INDEX.snap.db`, that etcd would install at its start. */
+import { join } from 'node:path';
+import type { Pacer } from '../bytes/work/pacer.ts';
+import { type Finding, findingOf, type FindingSink, isInaccessible, ToolError } from '../errors.ts';
+import { checkMetas } from '../format/bolt/meta.ts';
+import type { EffectiveWal } from '../member/effective-wal.ts';
+import { receivedName } from '../member/start.ts';
+import { openDatabase } from '../store/database.ts';
+import { checkAgreement, viewForComparison } from './agreement.ts';
+import { checkSize, walkDatabase } from './database.ts';
+import { countsAsDamage } from './outcome.ts';
+import { checkSchema } from './schema.ts';
+
+interface ReceivedDatabase {
+  snapDir: string;
+  /** Index of the raft snapshot. */
+  index: number;
+  wal: EffectiveWal;
+  pacer: Pacer;
+}
+
+/** Returns the first reason why etcd cannot continue from the file, if any. Throws if the file is inaccessible. */
+export async function checkReceived(received: ReceivedDatabase): Promise<string | undefined> {
+  const { snapDir, index, wal, pacer } = received;
+  const name = receivedName(index);
+  const file = join(snapDir, name);
+  let damage: Finding | undefined;
+  const sink: FindingSink = (finding) => {
+    if (countsAsDamage(finding)) damage ??= finding;
+  };
+  try {
+    using database = openDatabase(file, sink);
+    const { bolt, source } = database;
+    checkMetas(source, bolt.metas, sink);
+    checkSize(database, sink);
+    const walk = await walkDatabase(bolt, { pages: sink, content: sink, schema: sink }, pacer);
+    const schema = checkSchema(walk, sink);
+    const { consistentIndex = 0 } = schema;
+    if (!damage && consistentIndex < index)
+      return `${name} only reaches entry ${consistentIndex}, but the snapshot is at ${index}`;
+    if (!damage) await checkAgreement({ file, rows: viewForComparison(source), schema, wal, sink, pacer });
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted' || isInaccessible(error)) throw error;
+    sink(findingOf(error));
+  }
+  return damage && `${name} is damaged: ${damage.message}`;
+}
