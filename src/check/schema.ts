@@ -82,7 +82,7 @@ function newerVersionFinding({ storageVersion }: SchemaState, file: string): Fin
   return {
     code: 'schema.unsupported',
     severity: 'fatal',
-    where: { file },
+    where: { file, bucket: 'meta' },
     message: `storage version ${storageVersion} is not known to this build`,
     hint: 'use a newer etcdkit',
   };

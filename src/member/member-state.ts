@@ -15,6 +15,8 @@ export interface MemberState {
   records: readonly SnapPoint[];
   /** Commit index of the last HardState. */
   commit: number;
+  /** Whether a HardState was read. */
+  hasState?: boolean | undefined;
   /** Index of the last WAL entry. */
   lastIndex: number;
   /** Term of the last entry that the database has applied, if the WAL holds it. */
@@ -62,6 +64,7 @@ export function memberStateOf(
     segments,
     records,
     commit,
+    hasState: reader.state !== undefined,
     lastIndex: reader.lastIndex ?? 0,
     appliedTerm,
     snaps,

@@ -20,6 +20,8 @@ export interface Directory {
   records: readonly SnapPoint[];
   /** Commit index of the last HardState. */
   commit: number;
+  /** Whether a HardState was read. Without one, `commit` is not known. */
+  hasState?: boolean | undefined;
   /** .snap files that decode, newest name first. */
   snaps: readonly SnapPoint[];
   /** Index of the last WAL entry. */
@@ -80,8 +82,11 @@ function obstacleAt(index: number, directory: Directory): string | undefined {
 }
 
 /** Up to 3.6, raft learns its voters from committed entries. Without any, the server waits forever. */
-function lackOfVoters(version: Version, { commit, consistentIndex = 0 }: Directory): string | undefined {
-  if (commit > 0 || consistentIndex === 0 || !TRAITS[version].readsSnapFile) return undefined;
+function lackOfVoters(
+  version: Version,
+  { commit, hasState, consistentIndex = 0 }: Directory,
+): string | undefined {
+  if (!hasState || commit > 0 || consistentIndex === 0 || !TRAITS[version].readsSnapFile) return undefined;
   return `the database has applied entry ${consistentIndex}, but the WAL commits no entry, not even a member`;
 }
 

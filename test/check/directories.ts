@@ -135,8 +135,6 @@ export interface LogSpec {
   /** Entries start at index 1. All have term 2, except the bootstrap entry at index 1. */
   lastIndex?: number;
   commit?: number;
-  /** Commit index of an earlier HardState, which etcd writes with the first entry. */
-  firstCommit?: number;
   /** Snapshot records, written after the entries. */
   snapshots?: ReadonlyArray<{ index: number; term: number }>;
   nodeId?: bigint;
@@ -204,7 +202,6 @@ export function writeLog(walDir: string, log: LogSpec): void {
       writer.state({ term: 2, vote: nodeId, commit: index - 1 });
     }
     writer.entry({ index, term: 2, type: 0, data: data[index] });
-    if (index === log.firstCommit) writer.state({ term: 2, vote: nodeId, commit: index });
   }
   writer.state({ term: 2, vote: nodeId, commit });
   for (const snapshot of snapshots) writer.snapshot(snapshot);

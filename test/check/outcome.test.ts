@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { Writer } from '../../src/bytes/memory/writer.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { verifySummary } from '../../src/cli/print/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, txnRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
-import * as requests from '../store/apply/state-machine.ts';
 import {
   buildDatabase,
   compactedAt,
@@ -28,7 +28,7 @@ import { readFixture } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
-import { type Request, SimulatedMember } from '../support/simulated-member.ts';
+import { SimulatedMember } from '../support/simulated-member.ts';
 import { plant, unpackSparsely } from './directories.ts';
 
 const DATABASE = Buffer.from(buildDatabase({ records: [put(2, 'a')] }));
@@ -125,17 +125,40 @@ test('does not say that a removed member can start', async (t) => {
 test('reports a hard state whose commit index is 0', async (t) => {
   const report = await verify(plant(t, { log: { commit: 0 } }).directory);
   assert.equal(report.verdict, 'DAMAGED');
-  assert.doesNotMatch(summaryOf(report), /can start, /);
+  const able = report.starts.filter(({ obstacle }) => obstacle === undefined);
+  assert.deepEqual(
+    able.map(({ version }) => version),
+    ['3.7'],
+  );
 });
 
+/** Returns the data of an entry with a put inside nested transactions. The encoder needs too much stack for it. */
+function nestedTxn(levels: number): Uint8Array {
+  const embed = (tag: number, content: Uint8Array): Uint8Array => {
+    const writer = new Writer(content.length + 8);
+    writer.u8(tag);
+    writer.varint(content.length);
+    writer.bytes(content);
+    return writer.finish();
+  };
+  const [successTag, requestTxnTag, txnTag] = [0x12, 0x22, 0x32];
+  let txn = txnRequest.encode({ success: [{ requestPut: { key: text('deep') } }] });
+  for (let level = 0; level < levels; level++) txn = embed(successTag, embed(requestTxnTag, txn));
+  return embed(txnTag, txn);
+}
+
 test('accepts a transaction that is nested 1,000 levels deep', async (t) => {
-  let txn: Request['txn'] = { success: [{ requestPut: requests.put('deep').put }] };
-  for (let level = 0; level < 1000; level++) txn = { success: [{ requestTxn: txn }] };
   const member = await SimulatedMember.start(t);
-  member.apply({ txn });
-  member.append({ txn });
+  member.applier.apply(member.append(nestedTxn(1000)));
+  member.append(nestedTxn(1000));
   const { verdict, facts } = await check(await member.directory());
   assert.deepEqual([verdict, facts.keys], ['GOOD', 1]);
+});
+
+test('leaves a transaction unchecked that is nested too deeply to read', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.append(nestedTxn(5000));
+  assert.equal((await check(await member.directory())).verdict, 'UNCHECKED');
 });
 
 test('delete-and-put-at-compaction: notes the changes of a key whose put etcd dropped', async (t) => {

@@ -41,7 +41,7 @@ describe('a torn tail', () => {
   ];
   for (const [what, tear] of tears) {
     test(`is only a note: ${what}`, async (t) => {
-      const { directory, member } = plant(t, { log: { firstCommit: 1 } });
+      const { directory, member } = plant(t);
       const path = join(member, 'wal', SEGMENT_0);
       const [offset, size] = framesOf(path).at(-1)!;
       writeFileSync(path, tear(readFileSync(path), offset, size));
@@ -83,7 +83,7 @@ describe('segments', () => {
     ],
     [
       'a lost last segment',
-      { log: { cutAt: 12, firstCommit: 1 } },
+      { log: { cutAt: 12 } },
       (wal) => rmSync(join(wal, '0000000000000001-000000000000000c.wal')),
       [/^lossy log\.tail: the database applied entry 20, but the WAL ends at 11/],
     ],

@@ -171,7 +171,7 @@ export const downgradeVersionTestRequest = message('etcdserverpb.DowngradeVersio
  * accepted request can be decoded from the WAL. Each level of a transaction counts twice. etcd accepts as many levels
  * as `--max-txn-ops`; the stack of Node.js limits this value.
  */
-const LOGGED_DEPTH_MAX = 2100;
+const LOGGED_DEPTH_MAX = 2020;
 
 /** The data of a normal entry since 3.0. One request field is set in addition to `header`. */
 export const internalRaftRequest = message(

@@ -101,7 +101,7 @@ function skipGroup(cursor: Cursor, start: number): void {
 /** Throws when messages nest deeper than `DEPTH_MAX`. */
 export function checkDepth(cursor: Cursor, depth: number): void {
   if (depth <= DEPTH_MAX) return;
-  throw new CorruptError('proto.malformed', 'messages are nested deeper than etcdkit reads', {
+  throw new CorruptError('proto.malformed', `messages nest more than ${DEPTH_MAX} deep`, {
     where: cursor.where(),
     affects: 'format',
   });
