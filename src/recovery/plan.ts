@@ -9,7 +9,7 @@ import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import type { Origin } from '../store/schema/origin.ts';
+import { describeUnused, type Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import { claimedSource, type RecoveryClaim } from './audit/case.ts';

@@ -43,7 +43,7 @@ export function writeOf(request: InternalRaftRequest | undefined): RequestOp | u
 }
 
 /** Requests that change leases, users or roles without a revision. */
-const OTHER_WRITES = [
+export const OTHER_WRITES = [
   'leaseGrant',
   'authEnable',
   'authDisable',

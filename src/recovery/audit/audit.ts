@@ -3,11 +3,13 @@
  * inputs itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
  * `../README.md` explains the proof.
  */
+import { OTHER_WRITES, v3RequestOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
 import { OpenedInput } from '../../input/input.ts';
 import { EffectiveWal, type WalEntry } from '../../member/effective-wal.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Loss } from '../../state/losses.ts';
+import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
 import { type AuditCase, placeState, type RecoveryClaim } from './case.ts';
 import { auditDatabases } from './databases.ts';
@@ -31,6 +33,8 @@ export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'g
   isExact: boolean;
 }
 
+const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
+const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
 const NO_SOURCE: Loss = {
   kind: 'unproven',
   message: 'the result is built from pieces, which no undamaged input confirms',
@@ -79,12 +83,13 @@ async function auditClaim(
     limits: [],
   };
   const source = claim.source && (await proveSource(audit));
-  const isExact = source !== undefined && audit.limits.length === 0 && result.revision >= source.revision;
+  const isExact = source !== undefined && audit.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await auditDatabases(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
+  if (source && isRolledBack(source, audit)) await auditRollback(source, audit);
   const { losses, keys, limits, guessedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
@@ -157,4 +162,43 @@ async function auditGoal(until: Until, audit: AuditCase, setting: Setting): Prom
     missed(`the point may be later, because the history has holes${reason ? `: ${reason.message}` : ''}`);
   else if (point.revision < whole.source.compactRevision)
     missed('the point may be earlier, because a compaction has removed the history before it');
+}
+
+function isRolledBack(source: ProvenSource, { claim: { until }, result }: AuditCase): boolean {
+  return (
+    result.revision < source.revision ||
+    (until !== undefined && 'index' in until && until.index < source.index)
+  );
+}
+
+/** Users and roles have no history. Records a loss unless they are known not to have changed since the point. */
+async function auditRollback(
+  source: ProvenSource,
+  { claim, result, ownWals, losses, pacer }: AuditCase,
+): Promise<void> {
+  const hasAccounts = ACCOUNT_BUCKETS.some(
+    (bucket) => !source.rows.scan(bucket)[Symbol.iterator]().next().done,
+  );
+  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
+  if (!hasAccounts && !wal?.cluster.lastAccessChange) return;
+  if (wal) {
+    const after = Math.max(wal.firstIndex - 1, lastAccountChange(wal, source.index));
+    if (after === 0 || (!hasAccounts && after < wal.firstIndex)) return;
+    const until = claim.until!;
+    const [anchor] = await findAnchors(source.rows, wal.entries({ after, upTo: source.index }), pacer);
+    if ('index' in until ? after <= until.index : anchor && anchor.revision <= result.revision + 1) return;
+  }
+  losses.push({
+    kind: 'bucket',
+    message: `users and roles have no history, and may have changed between revisions ${result.revision} and ${source.revision}`,
+  });
+}
+
+function lastAccountChange(wal: EffectiveWal, upTo: number): number {
+  let last = 0;
+  for (const entry of wal.entries({ after: 0, upTo: Math.min(upTo, wal.cluster.lastAccessChange) })) {
+    const request = v3RequestOf(entry);
+    if (request && ACCOUNT_WRITES.some((name) => request[name])) last = entry.index;
+  }
+  return last;
 }

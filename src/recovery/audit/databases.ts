@@ -5,6 +5,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import type { Loss } from '../../state/losses.ts';
 import { lastWritesOf, leadsTo, shareMember } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
+import { describeUnused } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
 import { isFromStart, type ProvenSource } from './source.ts';

@@ -8,7 +8,7 @@ import { isForeignWal } from '../../check/agreement/position.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
+import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import {
   EffectiveWal,
   type EntryRange,
@@ -16,7 +16,7 @@ import {
   isCertainSpan,
   type WalEntry,
 } from '../../member/effective-wal.ts';
-import { replayEntries } from '../../member/replay.ts';
+import { type Replay, replayEntries } from '../../member/replay.ts';
 import { compareWals, lastWritesOf, leadsTo } from '../../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -164,7 +164,7 @@ function findObstacle(links: readonly Link[], source: ProvenSource, audit: Audit
     return `--force-new-cluster may have replaced applied entries, up to ${forcedIndex}`;
   const walTerm = first.span.termAt(index) ?? term;
   if (index > forcedIndex && walTerm !== (term ?? walTerm)) return `the WAL has another entry ${index}`;
-  const unsupported = undefined;
+  const unsupported = unsupportedVersionOf(source.schema, first.owner.wal);
   if (unsupported !== undefined) return `etcd ${unsupported} wrote the WAL, and its rules are unknown`;
   if (isCommitted(links.at(-1)!, audit)) return undefined;
   if (!audit.claim.keepsTail) return `entry ${audit.result.index} is not known to be committed`;

@@ -31,6 +31,7 @@ interface WrongKey {
 const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
   values: () => true,
   history: ({ isGenuine }) => isGenuine,
+  entries: ({ isGenuine, isRenumbered }) => isGenuine || isRenumbered,
   revisions: ({ isRenumbered }) => isRenumbered,
   'later-writes': ({ isGenuine, isChangedLater, isRenumbered }) =>
     isRenumbered || (isGenuine && isChangedLater),
@@ -71,8 +72,11 @@ export function matchesOf(
 ): TrueEntry[] {
   const isEdit = ({ index, parent }: TrueEntry): boolean => index === parent?.index;
   const others = uncommittedIn(inputs, moment).filter((entry) => options.keepsTail || isEdit(entry));
-  // A rollback cannot restore leases, users and roles.
-  const isRolledBack = options.until !== undefined && report.base.revision > report.revision;
+  // A rollback cannot restore leases, and says so.
+  const { until } = options;
+  const isRolledBack =
+    until &&
+    ('index' in until ? (report.base.index ?? 0) > until.index : report.base.revision > report.revision);
   return [...moment.committed, ...others].filter((entry) =>
     isSameState(entry.state, isRolledBack ? { ...state, bucketsHash: entry.state.bucketsHash } : state),
   );

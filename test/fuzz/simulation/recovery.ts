@@ -10,10 +10,8 @@ import type { TryOptions } from './draw.ts';
 import { describeInput, type Input, writeInput } from './files.ts';
 import { type State, stateOf, viewOf } from './state.ts';
 
-export type Verdict = 'COMPLETE' | 'CONSISTENT' | 'PARTIAL';
-
 export interface Result {
-  verdict: Verdict;
+  verdict: RecoverReport['verdict'];
   report: RecoverReport;
   bytes: Buffer;
   state: State;
@@ -30,11 +28,6 @@ export interface Recovery {
   result?: Result;
   error?: unknown;
   hasChangedInput: boolean;
-}
-
-function verdictOf(report: object): Verdict {
-  if ('verdict' in report) return report.verdict as Verdict;
-  return 'isComplete' in report && report.isComplete ? 'COMPLETE' : 'PARTIAL';
 }
 
 /** Writes the inputs into the new `folder`, and recovers them. */
@@ -74,7 +67,7 @@ function readResult(report: RecoverReport, files: { output: string; lost: string
     lines.some(({ key, rangeEnd }) =>
       rangeEnd === undefined ? key === name : key! <= name && (rangeEnd === '\0' || name < rangeEnd),
     );
-  return { verdict: verdictOf(report), report, bytes, state: stateOf(viewOf(bytes)), names };
+  return { verdict: report.verdict, report, bytes, state: stateOf(viewOf(bytes)), names };
 }
 
 function fingerprintsIn(folder: string): string {

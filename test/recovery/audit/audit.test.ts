@@ -26,8 +26,7 @@ async function plan(...inputs: string[]): Promise<RecoverReport> {
 async function assertDoubted(pattern: RegExp, ...inputs: string[]): Promise<void> {
   const { verdict, losses } = await plan(...inputs);
   assert.equal(verdict, 'PARTIAL');
-  assert.match(losses.map(({ message }) => message).join('
-'), pattern);
+  assert.match(losses.map(({ message }) => message).join('\n'), pattern);
 }
 
 async function assertProven(...inputs: string[]): Promise<void> {
@@ -124,7 +123,10 @@ test('compares every backup with the result', async (t) => {
   const member = await branch(t, 'a', 10);
   const backups = [await backupOf(t, member), await backupOf(t, member)];
   const inputs = [await member.directory(), ...backups, await backupOf(t, await branch(t, 'b', 3))];
-  await assert.rejects(plan(...inputs), { code: 'agreement.cluster', hint: /etcdkit recover .*, or etcdkit recover / });
+  await assert.rejects(plan(...inputs), {
+    code: 'agreement.cluster',
+    hint: /etcdkit recover .*, or etcdkit recover /,
+  });
 });
 
 test('refuses an older backup of another cluster if the member was never restored', async (t) => {

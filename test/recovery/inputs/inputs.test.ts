@@ -115,7 +115,12 @@ test('never applies the WAL to the result of going back, and keeps the changes o
     const output = `${input}.until`;
     await recover([input], { until: { revision: 2 }, output }, context);
     assert.equal((await verify(output)).origin?.changes.length, input === edited ? 2 : 1);
-    await assert.rejects(plan(wal, output), { code: 'recover.nothing', message: /is not used/ });
+    if (input === edited)
+      await assert.rejects(plan(wal, output), { code: 'recover.nothing', message: /is not used/ });
+    else {
+      const { verdict, revision } = await plan(wal, output);
+      assert.deepEqual([verdict, revision], ['PARTIAL', 2]);
+    }
   }
 });
 
