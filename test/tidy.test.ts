@@ -95,6 +95,15 @@ test('layers import only lower layers', () => {
   assertNone(problems);
 });
 
+test('the audit imports nothing from the planner', () => {
+  const audit = SOURCES.filter(({ path }) => path.startsWith('recovery/audit/'));
+  const targets = audit.flatMap((file) =>
+    file.imports.flatMap((specifier) => targetOf(file, specifier) ?? []),
+  );
+  assert.ok(audit.length > 0);
+  assertNone(targets.filter((target) => /^recovery\/(?!audit\/)/.test(target)));
+});
+
 test('formats do not import each other', () => {
   const problems: string[] = [];
   for (const file of SOURCES) {

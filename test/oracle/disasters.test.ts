@@ -4,11 +4,12 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { mapDatabase } from '../fuzz/database-map.ts';
+import { mapSegment } from '../fuzz/log-map.ts';
 import { assertTruthful, identityOf, liveAt } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import { isFull } from '../support/tier.ts';
 import { keysAfterRestore, rescue, type Rescue } from './disaster-recovery.ts';
-import { makeOriginals, type Originals, Site } from './disaster-site.ts';
+import { makeOriginals, type Originals, segmentsIn, Site } from './disaster-site.ts';
 import { DISASTERS } from './disasters.ts';
 import { skipReason, VERSIONS } from './etcd.ts';
 
@@ -34,6 +35,23 @@ function assertLostRevisions({ history, destroyedRevisions, originals }: Site, r
   );
 }
 
+/** Fails unless `share` of the keys whose last value is in a segment of `dataDir` have that value in the result. */
+function assertSaved(share: number, { history }: Site, result: Rescue, dataDir: string): void {
+  const puts = new Set<string>();
+  for (const path of segmentsIn(dataDir)) {
+    const bytes = readFileSync(path);
+    const { frames } = mapSegment(bytes);
+    // The larger records are fillers.
+    for (const [i, start] of frames.slice(0, -1).entries())
+      if (frames[i + 1]! - start < 1 << 16) puts.add(bytes.toString('latin1', start, frames[i + 1]));
+  }
+  const entries = [...puts].join('');
+  const saved = liveAt(result.versions);
+  const possible = [...liveAt(history).values()].filter(({ value }) => entries.includes(value!));
+  const count = possible.filter(({ key, value }) => saved.get(key)?.value === value).length;
+  assert.ok(possible.length > 0 && count >= share * possible.length, `${count} of ${possible.length} keys`);
+}
+
 for (const version of isFull ? VERSIONS : (['3.6'] as const)) {
   describe(`etcd ${version}`, { skip: skipReason(version) }, () => {
     const folder = scratch({ after });
@@ -46,7 +64,9 @@ for (const version of isFull ? VERSIONS : (['3.6'] as const)) {
       test(disaster.name, async (t) => {
         const site = new Site(originals, join(folder, 'site'));
         t.after(() => rmSync(site.folder, { recursive: true }));
-        const result = await rescue(disaster, site, await disaster.make(site));
+        const inputs = await disaster.make(site);
+        const result = await rescue(disaster, site, inputs);
+        if (disaster.savedShare) assertSaved(disaster.savedShare, site, result, inputs[0]!);
         const { verdict, losses, affected } = result.report;
         const said = JSON.stringify([
           losses.map(({ message }) => message),

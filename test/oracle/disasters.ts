@@ -17,6 +17,8 @@ export interface Disaster {
    * - `some`: keys may be lost, in which case the report says so.
    */
   loss: 'none' | 'doubt' | 'some';
+  /** Share of the live keys that must have their last value, among those whose last write is in an intact entry. */
+  savedShare?: number;
   /** Returns the inputs of the recovery. */
   make(site: Site): string[] | Promise<string[]>;
   /** Key whose deletion the recovery stops before. */
@@ -46,6 +48,7 @@ const PAGES = {
   'both meta pages': () => [0, 1],
 } satisfies Record<string, (map: DatabaseMap) => number[]>;
 
+const PAGE_ID_SIZE = 8;
 const SEGMENTS = ['first', 'middle', 'last'] as const;
 
 /** Damages a record between the fillers of a segment and its end, where the ordinary writes are. */
@@ -117,6 +120,26 @@ const DAMAGED_PAGES = Object.entries(PAGES).flatMap(([page, choose]) => [
   ),
 ]);
 
+/** A lost write leaves a page with its earlier content, which here is a leaf from the middle of the history. */
+const STALE_PAGES = (['the root of bucket key', 'the last leaf page'] as const).flatMap((page) => {
+  const makeStale = (dataDir: string, site: Site): void =>
+    site.change(databaseIn(dataDir), (bytes) => {
+      const map = mapDatabase(bytes);
+      const [[stale], leaf] = [PAGES[page](map), leafAt(map, 0.5)];
+      site.noteDestroyed(map, (record) => record.page === stale);
+      bytes.copy(
+        bytes,
+        stale! * PAGE_SIZE + PAGE_ID_SIZE,
+        leaf * PAGE_SIZE + PAGE_ID_SIZE,
+        (leaf + 1) * PAGE_SIZE,
+      );
+    });
+  return [
+    { ...disaster(`${page} stale; purged WAL`, 'some', purged, makeStale), savedShare: 1 },
+    disaster(`${page} stale; WAL and older backup`, 'none', purged, makeStale, backup),
+  ];
+});
+
 const CUT_FILES = [10, 50, 90].flatMap((percent) => {
   const cut = (path: string, site: Site): void =>
     site.change(path, (bytes) => {
@@ -179,9 +202,12 @@ const MISPLACED_FILES = [
     (site) => site.member(site.originals.stale),
     (dataDir, site) => replaceFile(databaseIn(site.originals.member), databaseIn(dataDir)),
   ),
-  disaster('stale directory copied back', 'some', member, (dataDir, site) =>
-    copyTree(site.originals.stale, dataDir, replaceFile),
-  ),
+  {
+    ...disaster('stale directory copied back', 'some', member, (dataDir, site) =>
+      copyTree(site.originals.stale, dataDir, replaceFile),
+    ),
+    savedShare: 0.8,
+  },
 ];
 
 const BAD_SECTORS = [
@@ -289,6 +315,7 @@ const OPERATOR_ERRORS: Disaster[] = [
 
 export const DISASTERS: readonly Disaster[] = [
   ...DAMAGED_PAGES,
+  ...STALE_PAGES,
   ALTERED_BACKUP,
   ...CUT_FILES,
   ...DAMAGED_RECORDS,

@@ -93,7 +93,8 @@ export const GATE = [
   'ops/maintenance/v2store',
   'recovery/replay-to',
   'recovery/bases',
-  'recovery/lineage',
+  'recovery/audit/audit',
+  'recovery/audit/cases',
   'recovery/salvage/repair-history',
   'ops/recover',
   'recovery/inputs/inputs',
@@ -137,7 +138,7 @@ export const GATE = [
   ),
   ...within(
     'fuzz',
-    'known-damage level-damage log-damage log-reading pages-damage recover report-secrets services simulation',
+    'known-damage level-damage log-damage log-reading pages-damage recover report-secrets services simulation faulty-planner',
   ),
   ...within('crash', 'backend-faults backend-power faults level-rebuild log-faults log-power power'),
   ...within('crash', 'cases guarantees'),
@@ -152,7 +153,7 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
     ...within('oracle', 'disasters migrate api restore defrag take-over edit'),
     'cli/golden',
     ...within('crash', 'log-faults faults log-power backend-faults backend-power level-rebuild'),
-    ...within('fuzz', 'simulation bundle-verdicts recover advice'),
+    ...within('fuzz', 'simulation faulty-planner bundle-verdicts recover advice'),
     ...[
       'check/*',
       'server/transport/*',

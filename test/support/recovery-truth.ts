@@ -94,7 +94,8 @@ export function assertTruthful(history: readonly Version[], { versions, revision
   for (const version of versions.filter((one) => !existed.has(identityOf(one)))) {
     const doubts = doubtsOf(version.key);
     const isReplayed =
-      doubts.includes('replayed') || (version.value === undefined && hasLoss('later-writes', 'revisions'));
+      doubts.includes('replayed') ||
+      (version.value === undefined && hasLoss('later-writes', 'revisions', 'entries'));
     const isRenumbered =
       isReplayed && (version.value === undefined || values.has(`${version.key} ${version.value}`));
     const isFlagged = doubts.some((doubt) =>
@@ -117,13 +118,13 @@ export function assertTruthful(history: readonly Version[], { versions, revision
       (live) => live.has(key) && identityOf(live.get(key)!) === identityOf(found),
     );
     assert.ok(
-      isRight || doubtsOf(key).length > 0 || hasLoss('values'),
+      isRight || doubtsOf(key).length > 0 || hasLoss('values', 'entries'),
       `old without a warning: ${key} at ${found.revision}`,
     );
   }
   for (const [key, version] of truth) {
     const isReported = isInLostRange(version.revision) || doubtsOf(key).length > 0 || hasLoss('values');
-    const isAfterEnd = isRenumbered && hasLoss('later-writes');
+    const isAfterEnd = isRenumbered && hasLoss('later-writes', 'entries');
     assert.ok(
       result.has(key) || isReported || isAfterEnd,
       `missing without a warning: ${key} at ${version.revision}`,

@@ -37,7 +37,7 @@ const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
 const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
 const NO_SOURCE: Loss = {
   kind: 'unproven',
-  message: 'the result is built from pieces, which no undamaged input confirms',
+  message: 'a value may be wrong: the result has no undamaged source, so nothing confirms it',
 };
 
 /**

@@ -1,9 +1,13 @@
 /** Finds the live values of the source that no checksum and no second copy cover. */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { compareBytes, partitionPoint } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1, partitionPoint } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { flatten } from '../../check/agreement/writes.ts';
-import { isCertainSpan } from '../../member/effective-wal.ts';
+import { ignoreDamage } from '../../errors.ts';
+import type { PutRequest } from '../../format/proto/rpcpb.ts';
+import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
+import type { RevisionRange } from '../../state/ranges.ts';
+import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
@@ -33,6 +37,7 @@ export async function auditValues(
     to: encodeRevision(source.revision + 1, 0),
   };
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
+  const isRefuted = await refutationBySpans(audit, source);
   let count = 0;
   await eachRecord(
     source.rows,
@@ -44,6 +49,8 @@ export async function auditValues(
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;
+      if (isRefuted(key, record.main))
+        keys.push({ key: key.slice(), doubt: 'conflict', revision: record.main });
       if (hasZeroPage(content, at + record.valueStart))
         keys.push({ key: key.slice(), doubt: 'zero-sector', revision: record.main });
     },
@@ -53,10 +60,41 @@ export async function auditValues(
   const isUnconfirmed = count > 0 || (written.length === 0 && confirmedRevision < source.revision);
   if (witness.damage !== undefined && isUnconfirmed)
     losses.push({
-      kind: 'unproven',
+      kind: 'values',
       message: `a value may be wrong: ${witness.name} is damaged (${witness.damage}), and nothing confirms ${plural(count, 'value')}`,
     });
   return count;
+}
+
+/**
+ * Returns a test for a record that no put in the WALs matches. It passes if a WAL holds all entries around the record's
+ * revision. Only WALs with a gap are examined, because the others have been compared entry by entry.
+ */
+async function refutationBySpans(
+  { ownWals, pacer }: AuditCase,
+  { rows }: ProvenSource,
+): Promise<(key: Uint8Array, revision: number) => boolean> {
+  const covered: RevisionRange[] = [];
+  /** The keys of the puts that name no value. */
+  const kept = new Set<string>();
+  for (const { wal } of ownWals) {
+    const spans = wal.spans();
+    for (const span of (spans.length > 1 ? spans : []).filter(isCertainSpan)) {
+      const range = { after: 0, upTo: span.commit };
+      const anchors = (await findAnchors(rows, span.entries(range), pacer).catch(ignoreDamage)) ?? [];
+      if (anchors.length > 1) covered.push({ first: anchors[0]!.revision, last: anchors.at(-1)!.revision });
+      for (const put of putsIn(span)) if (put.ignoreValue) kept.add(latin1(put.key));
+    }
+  }
+  return (key, revision) =>
+    covered.some(({ first, last }) => first < revision && revision < last) && !kept.has(latin1(key));
+}
+
+function* putsIn(span: EntrySpan): Generator<PutRequest> {
+  for (const entry of span.entries({ after: 0, upTo: Infinity })) {
+    const op = writeIn(entry);
+    for (const { requestPut } of op ? flatten(op) : []) if (requestPut) yield requestPut;
+  }
 }
 
 /** Returns a 52-bit digest of a put. */
@@ -68,10 +106,8 @@ function digestOf(key: Uint8Array, value: Uint8Array): number {
 async function digestsOfPuts({ ownWals, pacer }: AuditCase): Promise<Float64Array> {
   const digests: number[] = [];
   for (const span of [...ownWals].flatMap(({ wal }) => wal.spans().filter(isCertainSpan))) {
-    for (const entry of span.entries({ after: 0, upTo: Infinity })) {
-      const op = writeIn(entry);
-      for (const { requestPut: put } of op ? flatten(op) : [])
-        if (put) digests.push(digestOf(put.key, put.value));
+    for (const { key, value } of putsIn(span)) {
+      digests.push(digestOf(key, value));
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
   }

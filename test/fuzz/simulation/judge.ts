@@ -22,6 +22,8 @@ interface WrongKey {
   isChangedLater: boolean;
   /** Whether the value and the lease are right, and only the revisions or the version differ. */
   isRenumbered: boolean;
+  /** Whether any record of the result is altered. One with an altered key is missing under its true key. */
+  hasAlteredRecord: boolean;
 }
 
 /**
@@ -30,6 +32,8 @@ interface WrongKey {
  */
 const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
   values: () => true,
+  // This loss is in every salvage, which must still account for the keys that it lacks.
+  unproven: ({ hasAlteredRecord }) => hasAlteredRecord,
   history: ({ isGenuine }) => isGenuine,
   entries: ({ isGenuine, isRenumbered }) => isGenuine || isRenumbered,
   revisions: ({ isRenumbered }) => isRenumbered,
@@ -181,6 +185,9 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
       isGenuine: found === undefined || known.some(hasFound),
       isRenumbered: leaseAndValueOf(found) === leaseAndValueOf(truth),
       isChangedLater: changedAt > state.revision,
+      hasAlteredRecord: [...state.keys].some(
+        ([name, record]) => !known.some((entry) => entry.state.keys.get(name) === record),
+      ),
     };
     const isCovered = report.losses.some(
       ({ kind, revisions = [] }) =>

@@ -1,0 +1,291 @@
+/** Inputs on which `recover` has once claimed too much, or has left data behind. */
+import assert from 'node:assert/strict';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { verify } from '../../../src/check/verify.ts';
+import { encodeMember } from '../../../src/format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { recover, type RecoverOptions, type RecoverReport } from '../../../src/ops/recover.ts';
+import { filesIn } from '../../check/directories.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
+import { mapSegment } from '../../fuzz/log-map.ts';
+import { put, remove } from '../../store/apply/state-machine.ts';
+import { MEMBER, sealed, text } from '../../store/database-builder.ts';
+import { liveAt, readLost, versionsIn } from '../../support/recovery-truth.ts';
+import { scratch } from '../../support/scratch.ts';
+import {
+  databasePath,
+  type Request,
+  SimulatedMember,
+  UNSYNCED_DISK,
+  walPath,
+} from '../../support/simulated-member.ts';
+import { compact, puts, swap } from '../../support/workloads.ts';
+
+const PAGE_SIZE = 4096;
+
+interface Outcome extends RecoverReport {
+  output: string;
+  /** The value of each live key. */
+  values: Map<string, string>;
+  /** The keys in the list of losses. */
+  named: string[];
+}
+
+async function run(t: TestContext, inputs: string[], options: RecoverOptions = {}): Promise<Outcome> {
+  const folder = scratch(t);
+  const [output, lost] = [join(folder, 'rescued.db'), join(folder, 'lost.jsonl')];
+  const report = await recover(inputs, { ...options, output, lost }, plainContext({ disk: UNSYNCED_DISK }));
+  const live = liveAt(versionsIn(readFileSync(output)));
+  const values = new Map(Array.from(live, ([key, { value }]) => [key, value!]));
+  return { ...report, output, values, named: readLost(lost).flatMap(({ key }) => key ?? []) };
+}
+
+async function memberWith(t: TestContext, ...requests: Request[]): Promise<SimulatedMember> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...requests);
+  return member;
+}
+
+/** Returns puts whose values fill several leaves. */
+const largePuts = (count: number, prefix = 'k'): Request[] =>
+  Array.from({ length: count }, (_, i) => put(`${prefix}${i}`, `${prefix}${i}-`.padEnd(300, 'x')));
+
+function fileOf(t: TestContext, bytes: Uint8Array): string {
+  const path = join(scratch(t), 'backup.db');
+  writeFileSync(path, bytes);
+  return path;
+}
+
+const backupOf = async (member: SimulatedMember): Promise<Buffer> =>
+  Buffer.from(sealed(await member.commit()));
+const zeroPage = (bytes: Buffer, page: number): Buffer =>
+  bytes.fill(0, page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
+const leafOf = (bytes: Buffer, revision: number): number =>
+  mapDatabase(bytes).records.find(({ main }) => main === revision)!.page;
+
+/** Changes the last segment of a directory. */
+function changeWal(dataDir: string, change: (bytes: Buffer) => void): string {
+  const path = filesIn(walPath(dataDir)).paths.toSorted().at(-1)!;
+  const bytes = readFileSync(path);
+  change(bytes);
+  writeFileSync(path, bytes);
+  return dataDir;
+}
+
+function flip(bytes: Buffer, found: string): Buffer {
+  for (let at = bytes.indexOf(found); at >= 0; at = bytes.indexOf(found, at + 1)) bytes[at]! ^= 1;
+  return bytes;
+}
+
+function withoutDatabase(dataDir: string): string {
+  rmSync(databasePath(dataDir));
+  return dataDir;
+}
+
+function addVoter(member: SimulatedMember, id: bigint): void {
+  const context = encodeMember({ ...MEMBER, id, peerUrls: [`http://10.0.0.${id % 200n}:2380`] });
+  member.applier.apply(member.append(confChange.encode({ nodeId: id, context }), ENTRY_TYPE.confChange));
+}
+
+test('does not let a copy confirm an altered backup', async (t) => {
+  const altered = flip(await backupOf(await memberWith(t, put('account', 'balance'))), 'balance');
+  const { verdict, losses } = await run(t, [fileOf(t, altered), fileOf(t, altered)]);
+  assert.equal(verdict, 'PARTIAL');
+  assert.match(losses.at(-1)!.message, /a value may be wrong/);
+});
+
+test('does not use a backup from before the member has joined', async (t) => {
+  const member = await memberWith(t, ...puts(5));
+  const old = fileOf(t, await backupOf(member));
+  const newcomer = await SimulatedMember.open(t, 7n, await member.commit());
+  while (newcomer.lastIndex < member.lastIndex) newcomer.append(new Uint8Array());
+  addVoter(newcomer, 7n);
+  newcomer.applier.apply(
+    newcomer.append(confChange.encode({ type: 1, nodeId: MEMBER.id }), ENTRY_TYPE.confChange),
+  );
+  newcomer.apply(...largePuts(5, 'n'));
+  const recent = fileOf(t, await backupOf(newcomer));
+  newcomer.apply(put('last', 'write'));
+  const { verdict, values } = await run(t, [
+    withoutDatabase(await newcomer.directory({ firstIndex: 12 })),
+    old,
+    recent,
+  ]);
+  assert.deepEqual([verdict, values.size], ['COMPLETE', 11]);
+});
+
+test('prefers a value that the WAL confirms to that of a backup with a good SHA-256', async (t) => {
+  const member = await memberWith(t, ...puts(5), put('account', 'balance'), ...largePuts(5, 'n'));
+  const backup = fileOf(t, sealed(flip(await member.commit(), 'balance')));
+  const { verdict, values } = await run(t, [backup, await member.directory()]);
+  assert.deepEqual([verdict, values.get('account')], ['COMPLETE', 'balance']);
+});
+
+test('does not take the last update of a terminating object for its deletion', async (t) => {
+  const namespace = (phase: string, deletionTimestamp?: string): Request =>
+    put(
+      '/registry/namespaces/shop',
+      JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { deletionTimestamp }, phase }),
+    );
+  const time = '2026-01-01T00:00:00Z';
+  const member = await memberWith(
+    t,
+    namespace('Active'),
+    ...puts(5),
+    namespace('Terminating', time),
+    remove('k', 'l'),
+    namespace('Stuck', time),
+  );
+  const whole = fileOf(t, await backupOf(member));
+  member.apply(put('later', 'write'), compact(member.revision + 1));
+  const until = { deletedKey: '/registry/namespaces/shop' };
+  const { revision, values } = await run(t, [whole, fileOf(t, await backupOf(member))], { until });
+  assert.deepEqual([revision, values.size], [7, 6]);
+});
+
+test('keeps a change without a revision from a newer, damaged file', async (t) => {
+  const member = await memberWith(t, ...largePuts(60));
+  const older = fileOf(t, await backupOf(member));
+  member.apply({ authRoleAdd: { name: 'later-role' } });
+  const newer = await backupOf(member);
+  const { verdict, output } = await run(t, [older, fileOf(t, zeroPage(newer, leafOf(newer, 30)))]);
+  assert.deepEqual([verdict, readFileSync(output).includes('later-role')], ['PARTIAL', true]);
+});
+
+test('is only CONSISTENT with the WAL of a minority', async (t) => {
+  const member = await memberWith(t, ...puts(3));
+  for (const id of [7n, 8n]) addVoter(member, id);
+  const { verdict, limits } = await run(t, [await member.directory()]);
+  assert.deepEqual([verdict, limits], ['CONSISTENT', ['only 1 of 3 voters can show the end']]);
+});
+
+test('scans a newer backup without meta pages, although an old directory is whole', async (t) => {
+  const member = await memberWith(t, ...puts(5));
+  const old = await member.directory();
+  member.apply(...largePuts(60, 'n'));
+  const { verdict, values } = await run(t, [
+    old,
+    fileOf(t, (await backupOf(member)).fill(0, 0, 2 * PAGE_SIZE)),
+  ]);
+  assert.deepEqual([verdict, values.size], ['PARTIAL', 65]);
+});
+
+test('applies the guarded writes behind a gap as their clients saw them', async (t) => {
+  const member = await memberWith(
+    t,
+    swap('a', 'first', 0),
+    swap('a', 'in-the-gap', 2),
+    put('b', 'in-the-gap'),
+  );
+  member.apply(
+    swap('a', 'seen', 3),
+    swap('a', 'stale', 3),
+    swap('c', 'new', 0),
+    swap('c', 'updated', 6),
+    swap('c', 'stale', 6),
+  );
+  const dataDir = changeWal(withoutDatabase(await member.directory()), (bytes) => flip(bytes, 'in-the-gap'));
+  const { verdict, values, revision, output } = await run(t, [dataDir]);
+  assert.deepEqual([verdict, Object.fromEntries(values)], ['PARTIAL', { a: 'seen', c: 'updated' }]);
+  assert.ok(revision > member.revision, `revision ${revision} is not above that of the cluster`);
+  assert.equal((await verify(output)).origin?.isLossy, true);
+});
+
+test('ranks a result with losses below an older backup that fills them', async (t) => {
+  const member = await memberWith(t, ...largePuts(40));
+  const older = fileOf(t, await backupOf(member));
+  member.apply(...largePuts(20, 'n'));
+  const newer = await backupOf(member);
+  const damaged = fileOf(t, zeroPage(newer, leafOf(newer, 10)));
+  const first = await run(t, [damaged]);
+  assert.ok(first.values.size < 60);
+  assert.equal((await run(t, [first.output])).verdict, 'PARTIAL');
+  assert.equal((await run(t, [first.output, damaged, older])).values.size, 60);
+});
+
+test('applies or names every intact entry whose records are lost', async (t) => {
+  const member = await memberWith(t, ...largePuts(40));
+  const database = await member.commit();
+  for (const page of new Set([30, 35, 41].map((revision) => leafOf(database, revision))))
+    zeroPage(database, page);
+  const dataDir = changeWal(await member.directory({ database, firstIndex: 10 }), (bytes) =>
+    flip(bytes, 'k35-'),
+  );
+  const { verdict, values } = await run(t, [dataDir]);
+  assert.deepEqual([verdict, values.size, values.has('k35')], ['PARTIAL', 39, false]);
+});
+
+test('scans the pages if the root of bucket key holds an earlier leaf', async (t) => {
+  const member = await memberWith(t, ...largePuts(100), compact(90), ...largePuts(5, 'n'));
+  const database = await member.commit();
+  const leaf = leafOf(database, 5);
+  const root = mapDatabase(database).parents.get(leaf)!;
+  database.copy(database, root * PAGE_SIZE + 8, leaf * PAGE_SIZE + 8, (leaf + 1) * PAGE_SIZE);
+  const { verdict, values } = await run(t, [await member.directory({ database, firstIndex: 95 })]);
+  assert.deepEqual([verdict, values.size], ['PARTIAL', 105]);
+});
+
+test('does not apply the WAL records inside a value', async (t) => {
+  const forger = await memberWith(t, put('guest/a', 'x'), put('admin', 'forged'), put('after', 'forged'));
+  const segment = readFileSync(filesIn(walPath(await forger.directory())).paths[0]!);
+  const { frames, end } = mapSegment(segment);
+  const records = segment.subarray(
+    frames.findLast((at) => at < segment.indexOf('admin')),
+    end,
+  );
+  // One of the paddings aligns the records as in a segment.
+  for (let padding = 0; padding < 8; padding++) {
+    const value = Buffer.concat([Buffer.alloc(padding, 1), records]);
+    const member = await memberWith(t, { put: { key: text('guest/a'), value } }, put('real', 'write'));
+    const dataDir = changeWal(withoutDatabase(await member.directory()), (bytes) => {
+      const start = mapSegment(bytes).frames.findLast((at) => at < bytes.indexOf('guest/a'))!;
+      bytes[start + 3]! ^= 0x40;
+    });
+    const { verdict, values } = await run(t, [dataDir]);
+    assert.deepEqual([verdict, values.has('admin'), values.has('real')], ['PARTIAL', false, true]);
+  }
+});
+
+test('does not take a zeroed end of the WAL for a torn write if the database is damaged', async (t) => {
+  const member = await memberWith(t, ...largePuts(40));
+  const database = (await member.commit()).fill(0, 0, 2 * PAGE_SIZE);
+  const dataDir = changeWal(await member.directory({ database }), (bytes) => bytes.fill(0, PAGE_SIZE));
+  assert.equal((await run(t, [dataDir])).values.size, 40);
+  assert.equal((await run(t, [withoutDatabase(dataDir)])).verdict, 'PARTIAL');
+});
+
+test('repairs a zeroed page inside an old value from the WAL, or names the key', async (t) => {
+  const large = 'large'.repeat(4000);
+  const member = await memberWith(t, put('large', large), ...puts(5), compact(6));
+  const database = await member.commit();
+  const { valueStart } = mapDatabase(database).records.find(({ main }) => main === 2)!;
+  zeroPage(database, Math.floor(valueStart / PAGE_SIZE) + 2);
+  assert.equal((await run(t, [await member.directory({ database })])).values.get('large'), large);
+  const { verdict, named } = await run(t, [fileOf(t, database)]);
+  assert.deepEqual([verdict, named], ['PARTIAL', ['large']]);
+});
+
+test('does not go back past a change of the users or roles without a loss', async (t) => {
+  const member = await memberWith(t, ...puts(5), { authRoleAdd: { name: 'role' } }, ...largePuts(5, 'n'));
+  const inputs = [await member.directory({ firstIndex: 4 })];
+  assert.equal((await run(t, inputs, { until: { revision: 4 } })).losses[0]!.kind, 'bucket');
+  assert.equal((await run(t, inputs, { until: { revision: 8 } })).verdict, 'COMPLETE');
+});
+
+test('takes a folder of backups, and sets aside a file that cannot be read', async (t) => {
+  const member = await memberWith(t, ...puts(5));
+  const folder = join(scratch(t), 'backups');
+  mkdirSync(folder);
+  copyFileSync(fileOf(t, await backupOf(member)), join(folder, 'monday.db'));
+  writeFileSync(join(folder, 'tuesday.db.gpg'), '-----BEGIN PGP MESSAGE-----\n');
+  member.apply(put('last', 'write'));
+  const { verdict, limits, values } = await run(t, [
+    withoutDatabase(await member.directory({ firstIndex: 5 })),
+    folder,
+  ]);
+  assert.deepEqual([verdict, values.size], ['CONSISTENT', 6]);
+  assert.match(limits.join(), /tuesday.db.gpg/);
+});
