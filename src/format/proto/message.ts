@@ -8,7 +8,7 @@ import { decodeString, encodeString, hasRawBytes } from '../../bytes/text/go-tex
 import { CorruptError, type Where } from '../../errors.ts';
 import type { Decoded, Field, Fields, Kind, Message, Zeros } from './field.ts';
 import { wireTypeOf } from './field.ts';
-import { DEPTH_MAX, WIRE_TYPE, checkDepth, readEnd, readTag, skipField, writeTag } from './wire.ts';
+import { DEPTH_MAX, WIRE_TYPE, checkDepth, readEnd, readTag, skipField, tooDeep, writeTag } from './wire.ts';
 
 /**
  * Property under which a decoded message stores the details needed to re-encode it exactly. The spread `{...value}`
@@ -75,7 +75,9 @@ export function message<F extends Fields>(
       try {
         return decodeFields(plan, new Cursor(bytes, where), DEPTH_MAX - depthMax) as Decoded<F>;
       } catch (error) {
-        throw malformed(name, error, where);
+        // A raised limit is close to the size of the stack, which differs between hosts.
+        const isStackFull = error instanceof RangeError && depthMax > DEPTH_MAX;
+        throw malformed(name, isStackFull ? tooDeep(where) : error, where);
       }
     },
     encode(value, { zeros } = { zeros: 'omit' }) {

@@ -4,7 +4,7 @@
  */
 import type { Cursor } from '../../bytes/memory/cursor.ts';
 import type { Writer } from '../../bytes/memory/writer.ts';
-import { CorruptError } from '../../errors.ts';
+import { CorruptError, type Where } from '../../errors.ts';
 
 /** Wire types. 3 and 4 are proto2 groups, which etcd never writes. */
 export const WIRE_TYPE = {
@@ -100,9 +100,11 @@ function skipGroup(cursor: Cursor, start: number): void {
 
 /** Throws when messages nest deeper than `DEPTH_MAX`. */
 export function checkDepth(cursor: Cursor, depth: number): void {
-  if (depth <= DEPTH_MAX) return;
-  throw new CorruptError('proto.malformed', `messages nest more than ${DEPTH_MAX} deep`, {
-    where: cursor.where(),
-    affects: 'format',
-  });
+  if (depth > DEPTH_MAX) throw tooDeep(cursor.where());
+}
+
+/** Returns the error for messages that nest too deeply. They may be valid, so the error affects the format. */
+export function tooDeep(where: Where): CorruptError {
+  const message = `messages nest more than ${DEPTH_MAX} deep`;
+  return new CorruptError('proto.malformed', message, { where, affects: 'format' });
 }
