@@ -45,7 +45,7 @@ export function checkFacts(manifest: Manifest, facts: Facts & HashFacts, sink: F
   for (const [name, of, reported = name] of FACTS) {
     const [said, found] = [of(manifest), facts[reported]];
     if (said === undefined || found === undefined || said === found) continue;
-    const message = `the manifest says ${name} ${said}, but it is ${found}`;
+    const message = `the manifest says ${name} ${said}, but it is ${String(found)}`;
     sink({
       code: 'bundle.manifest',
       severity: 'lossy',

@@ -1,6 +1,6 @@
 /** Checks whether each etcd version could start from a directory. */
 import type { ErrorCode, Severity } from '../errors.ts';
-import { isRemoved } from '../member/membership.ts';
+import { isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
@@ -46,7 +46,7 @@ export async function judgeStart(
   const own = starts.find(({ version }) => version === writer) ?? starts.at(-1)!;
   if (own.obstacle === undefined) {
     const obstacle = 'the member was removed from the cluster';
-    return isRemoved(scan.wal, state) ? VERSIONS.map((version) => ({ version, obstacle })) : starts;
+    return isOwnerRemoved(scan.wal, state) ? VERSIONS.map((version) => ({ version, obstacle })) : starts;
   }
   const able = starts.filter(({ obstacle }) => obstacle === undefined).map(({ version }) => version);
   if (able.length === 0) found('log.start', 'fatal', `no server can start: ${own.obstacle}`);

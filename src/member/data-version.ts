@@ -1,8 +1,10 @@
 /** Determines the etcd version of a member's data. */
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import {
+  compareMinor,
   compareVersions,
   DEFAULT_VERSION,
+  formatMinor,
   knownVersion,
   parseVersion,
   type Version,
@@ -36,10 +38,10 @@ export function unsupportedVersionOf(
   wal: Pick<EffectiveWal, 'cluster'> | undefined,
 ): string | undefined {
   const inWal = wal?.cluster.events.findLast((event) => event.kind === 'version')?.version;
-  const minors = [schema?.clusterVersion, inWal].flatMap((mark) => parseVersion(mark ?? '')?.minor ?? []);
-  const minor = Math.max(0, ...minors);
+  const versions = [schema?.clusterVersion, inWal].flatMap((mark) => parseVersion(mark ?? '') ?? []);
+  const newest = versions.sort(compareMinor).at(-1);
   const hasNewerFields = schema?.term !== undefined || schema?.storageVersion !== undefined;
-  // A new cluster of any version is at 3.0 until all of its members have connected.
-  const isOlder = minor > 0 && minor < parseVersion(VERSIONS[0]!)!.minor;
-  return isOlder && !hasNewerFields ? `3.${minor}` : undefined;
+  // A new cluster of any version is at minor version 0 until all of its members have connected.
+  if (!newest?.minor || hasNewerFields) return undefined;
+  return compareMinor(newest, parseVersion(VERSIONS[0]!)!) < 0 ? formatMinor(newest) : undefined;
 }

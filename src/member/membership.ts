@@ -102,7 +102,7 @@ function countedStore({ store, confState: { voters, learners } }: Snap): V2Store
 }
 
 /** Returns whether the owner of the WAL was removed. A member can stop before its database records the removal. */
-export function isRemoved(wal: EffectiveWal, schema: SchemaState): boolean {
+export function isOwnerRemoved(wal: EffectiveWal, schema: SchemaState): boolean {
   const { members, removedMembers, consistentIndex = 0 } = schema;
   const nodeId = wal.reader.metadata?.nodeId ?? 0n;
   if (removedMembers.includes(nodeId)) return members.every(({ id }) => id !== nodeId);

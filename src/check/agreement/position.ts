@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { isRemoved } from '../../member/membership.ts';
+import { isOwnerRemoved } from '../../member/membership.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 
@@ -48,7 +48,7 @@ export function checkPosition({ schema, wal, sink }: Pick<Subject, 'schema' | 'w
   const severity = schemaTraitsOf(schema).keepsBucketsCurrent ? 'lossy' : 'note';
   if (isForeignWal({ schema, wal }))
     report('schema.membership', severity, `${owner}, which the database does not list`);
-  else if (isRemoved(wal, schema))
+  else if (isOwnerRemoved(wal, schema))
     report('schema.membership', 'note', `${owner}, which was removed from the cluster`);
   return isComparable;
 }

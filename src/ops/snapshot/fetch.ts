@@ -69,7 +69,7 @@ function keepFailed(
   const stem = `${staged.path.replace(/\.gz$/i, '')}.${isUnchecked ? 'unchecked' : 'damaged'}`;
   const keepsEarlier = !canReplace && formOf(output) !== 'stdout';
   let kept = stem;
-  for (let number = 2; keepsEarlier && isThere(kept); number++) kept = `${stem}-${number}`;
+  if (keepsEarlier) for (let number = 2; isThere(kept); number++) kept = `${stem}-${number}`;
   disk.rename(staged.temporary, kept);
   disk.syncDirectory(dirname(kept));
   return new (isUnchecked ? ToolError : CorruptError)(error.code, `${error.message}; it is kept as ${kept}`, {
