@@ -200,7 +200,7 @@ test('reports the same for a directory without meta pages as for its archive', a
   writeFileSync(archive, await tarGz(entriesOf(path)));
   const [packed, plain] = [await verifySnapshot(archive, {}, context), await verify(path)];
   const roots = [archive, path];
-  assert.equal(plain.verdict, 'UNCHECKED');
+  assert.equal(plain.verdict, 'DAMAGED');
   assert.deepEqual(saying(packed, roots), saying(plain, roots));
 });
 
