@@ -80,6 +80,7 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
   );
   const completeness = judgeCompleteness(ranking, {
     isSplit: conflicts.length > 0 || (versions?.length ?? 0) > 1,
+    uncompared: agreement?.leftOut ?? members,
   });
   return { members, clusters, agreement, conflicts, isForked, divergences, ranking, completeness };
 }

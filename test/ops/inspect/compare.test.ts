@@ -15,6 +15,7 @@ import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
+import { puts } from '../../support/workloads.ts';
 
 const folder = scratch({ after });
 
@@ -243,4 +244,19 @@ test('counts the voters of raft, not those that etcdutl leaves in a restored dat
   const { members, completeness } = await compare([unpackSparsely('restore/restored-3node-by-3.6.tar.gz')]);
   assert.equal(members[0]!.voterIds.length, 3);
   assert.deepEqual(completeness, { isComplete: false, reason: 'only 1 of 3 voters were compared' });
+});
+
+test('finds a difference between two members, although a third lags behind it', async (t) => {
+  const files: string[] = [];
+  for (const value of ['right', 'wrong', undefined]) {
+    const member = await SimulatedMember.start(t);
+    member.apply(
+      ...puts(3),
+      ...(value ? [{ put: { key: Buffer.from('later'), value: Buffer.from(value) } }] : []),
+    );
+    files.push(join(scratch(t), 'db'));
+    writeFileSync(files.at(-1)!, await member.commit());
+  }
+  const { agreement } = await compare(files);
+  assert.deepEqual([agreement?.revision, agreement?.groups.length], [5, 2]);
 });

@@ -30,8 +30,28 @@ export interface HashGroup {
   members: ComparedMember[];
 }
 
-/** Groups members by hash. Returns undefined if no two members have a revision in common. */
+/**
+ * Groups members by hash. Returns undefined if no two members have a revision in common. If all agree, compares those
+ * that are further ahead, so that a lagging member cannot hide a later difference.
+ */
 export async function findAgreement(
+  members: readonly ComparedMember[],
+  conflicts: readonly Conflict[],
+  open: OpenMember,
+  context: Context,
+): Promise<Agreement | undefined> {
+  const common = await groupByHash(members, conflicts, open, context);
+  if (common?.groups.length !== 1) return common;
+  const ahead = common.groups[0]!.members.filter(
+    ({ revision, damageCount }) => revision > common.revision && damageCount === 0,
+  );
+  const later = ahead.length > 1 ? await findAgreement(ahead, conflicts, open, context) : undefined;
+  if (!later || later.groups.length < 2) return common;
+  const hashed = later.groups.flatMap((group) => group.members);
+  return { ...later, leftOut: members.filter((member) => !hashed.includes(member)) };
+}
+
+async function groupByHash(
   members: readonly ComparedMember[],
   conflicts: readonly Conflict[],
   open: OpenMember,

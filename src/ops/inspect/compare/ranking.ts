@@ -115,7 +115,7 @@ function describePlace(member: ComparedMember, members: readonly ComparedMember[
  */
 export function judgeCompleteness(
   ranking: readonly RankedMember[],
-  { isSplit = false } = {},
+  { isSplit = false, uncompared = [] }: { isSplit?: boolean; uncompared?: readonly ComparedMember[] } = {},
 ): { isComplete: boolean; reason: string } | undefined {
   const [best, ...others] = ranking.map(({ member }) => member);
   if (!best?.last || best.voterIds.length === 0) return undefined;
@@ -128,6 +128,10 @@ export function judgeCompleteness(
     const reason = `the WAL of ${ahead.path} goes further, to ${placeText(ahead.last!)}`;
     return { isComplete: false, reason };
   }
+  // A restore and `--force-new-cluster` keep the ids, so a member that only seems to lag may have its own writes.
+  const stranger = uncompared.find((member) => member !== best && member.last && member.damageCount === 0);
+  if (stranger)
+    return { isComplete: false, reason: `nothing shows that ${stranger.path} has the same history` };
   const voters = best.voterIds;
   const heard = voters.filter((id) =>
     ranking.some(({ member }) => member.last && member.damageCount === 0 && member.memberId === id),
