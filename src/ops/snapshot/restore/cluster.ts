@@ -153,16 +153,26 @@ export function initialClusterOf(
   if (other) problems.push(`${other.path} has other members`);
   if (problems.length === 0) return formatCluster(members);
 
-  const proposed = other?.members ?? members;
+  // A recreated directory knows nothing of the old members, which may still be running.
+  const unknown = members.filter((member) => other && !isKnownTo(other, member));
+  const proposed = [...(other?.members ?? members), ...unknown];
+  const names = unknown.map(({ id, name }) => name || formatId(id)).join(', ');
+  const doubt = names && `; only the backup lists ${names}: leave out only members that are gone for good`;
   const hasLearner = proposed.some(({ isLearner }) => isLearner);
   const steps = [
     {
-      text: `check the members in this command${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
+      text: `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
       command: `${commandLine} --initial-cluster ${argument(formatCluster(proposed) || 'NAME=URL')}`,
     },
   ];
   const message = `cannot take the members from the input: ${problems.join('; ')}`;
   throw new UsageError('restore.membership', message, { steps });
+}
+
+function isKnownTo({ members, removedMembers }: OldMembers, { id, name, peerUrls }: Member): boolean {
+  const isSame = (one: Member): boolean =>
+    one.id === id || one.name === name || one.peerUrls.some((url) => peerUrls.includes(url));
+  return removedMembers.includes(id) || members.some(isSame);
 }
 
 function hasUsableName({ name, peerUrls }: Member, members: readonly Member[]): boolean {

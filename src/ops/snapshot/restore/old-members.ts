@@ -22,15 +22,22 @@ export interface OldMembers {
   lastIndex: number;
 }
 
-/** Returns the members that each data directory lists. Skips files, and directories whose members are unreadable. */
+/** Returns the members that each data directory lists. Skips backups, and directories whose members are unreadable. */
 export async function readOldMembers(paths: readonly string[], context: Context): Promise<OldMembers[]> {
   const found: OldMembers[] = [];
   for (const path of paths) {
     using input = await openDamagedInput(path, {}, context);
     const cluster = await readDirectoryCluster(input);
-    if (!cluster) continue;
+    if (!input.isDirectory && !path.endsWith('member/snap/db')) continue;
+    const schema = schemaOrEmpty(input.files.database);
+    if (!cluster) {
+      // Without raft's files, the rows of the database are the best evidence.
+      const { members, removedMembers, consistentIndex: lastIndex = 0 } = schema;
+      if (members.length > 0) found.push({ path, members, removedMembers, lastIndex });
+      continue;
+    }
     const { members } = cluster;
-    const rowIds = schemaOrEmpty(input.files.database).members.map(({ id }) => id);
+    const rowIds = schema.members.map(({ id }) => id);
     const staleIds = rowIds.filter((id) => members.every((member) => member.id !== id));
     const { lastIndex } = await readWal(input.files.walDir!, new Pacer({ signal: context.signal }));
     found.push({ path, members, removedMembers: [...cluster.removedMembers, ...staleIds], lastIndex });

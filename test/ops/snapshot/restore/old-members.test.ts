@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import type { ToolError } from '../../../../src/errors.ts';
 import { encodeMember, type Member } from '../../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import {
@@ -10,11 +11,13 @@ import {
   restoreSnapshot,
 } from '../../../../src/ops/snapshot/restore.ts';
 import { isBehind } from '../../../../src/ops/snapshot/restore/old-members.ts';
+import { filesIn } from '../../../check/directories.ts';
+import { MEMBER } from '../../../store/database-builder.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture } from '../../../support/fixtures.ts';
 import { copyFixture, editRows } from '../../../support/member-copy.ts';
 import { scratch } from '../../../support/scratch.ts';
-import { databasePath, SimulatedMember } from '../../../support/simulated-member.ts';
+import { databasePath, SimulatedMember, walPath } from '../../../support/simulated-member.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const GROWN = 'b=http://h2:2380,m3.6=http://h1:2380';
@@ -92,4 +95,24 @@ test('ignores a directory that has only missed later changes of membership', () 
   const shrunk = { ...before, members: [member(1)], removedMembers: [2n] };
   for (const later of [grown, shrunk])
     assert.deepEqual([isBehind(before, later), isBehind(later, before)], [true, false]);
+});
+
+test('proposes the members of both the backup and a directory that knows nothing of them', async (t) => {
+  const backup = join(scratch(t), 'backup.db');
+  const [old, recreated] = [
+    await SimulatedMember.start(t),
+    await SimulatedMember.start(t, { ...MEMBER, id: 7n, name: 'new', peerUrls: ['http://h7:2380'] }),
+  ];
+  writeFileSync(backup, await old.commit());
+  const withoutWal = await recreated.directory();
+  for (const segment of filesIn(walPath(withoutWal)).paths) rmSync(segment);
+  for (const dataDir of [await recreated.directory(), withoutWal]) {
+    await assert.rejects(
+      rehearse(t, backup, { isHashCheckSkipped: true, oldDataDirs: [dataDir] }),
+      (error: ToolError) => {
+        const { command = '' } = error.steps![0]!;
+        return [MEMBER.peerUrls[0]!, 'http://h7:2380'].every((url) => command.includes(url));
+      },
+    );
+  }
 });
