@@ -342,3 +342,9 @@ test('names standard input if it is empty or given twice', () => {
     assert.equal(exitCode, 2);
   }
 });
+
+test('db hash rejects a bundle with an altered part', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  writeFileSync(path, await tarGz(altered(await bundledMember(scratch(t)))));
+  assert.equal(runProgram(['db', 'hash', path]).exitCode, 3);
+});

@@ -1,4 +1,6 @@
 /** `db hash`: hashes the database like `Maintenance.Hash`, excluding fields that differ between members. */
+import { countsAsDamage } from '../../../check/outcome.ts';
+import { affectedBy, CorruptError, type Finding } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Context } from '../../../input/context.ts';
 import { hashDatabase } from '../../../store/database-hash.ts';
@@ -12,8 +14,20 @@ export interface DatabaseHash {
 
 /** Returns the hash. Throws `CorruptError` if any page is damaged, because a partial hash is meaningless. */
 export async function databaseHash(path: string, context: Context): Promise<DatabaseHash> {
-  return readDatabase(path, { report: () => {}, label: 'hashing' }, context, async ({ database, pacer }) => ({
-    path: database.path,
-    hash: await hashDatabase(new BoltFile(database.source), pacer),
-  }));
+  return readDatabase(
+    path,
+    { report: rejectArchiveDamage, label: 'hashing' },
+    context,
+    async ({ database, pacer }) => ({
+      path: database.path,
+      hash: await hashDatabase(new BoltFile(database.source), pacer),
+    }),
+  );
+}
+
+/** The hash of a damaged database is useful. That of a file which differs from what was packed is not. */
+function rejectArchiveDamage(finding: Finding): void {
+  const { code, message, where } = finding;
+  if (countsAsDamage(finding) && affectedBy(finding) === 'archive')
+    throw new CorruptError(code, message, { where });
 }
