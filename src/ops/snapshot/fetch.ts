@@ -5,7 +5,10 @@
  */
 import { dirname } from 'node:path';
 import { isThere } from '../../bytes/disk/directory.ts';
+import { openFile, readAt } from '../../bytes/disk/source.ts';
 import type { StagedFile } from '../../bytes/disk/staging.ts';
+import { startSha256 } from '../../bytes/hash/sha256.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { leavesUnchecked } from '../../check/report.ts';
@@ -13,6 +16,7 @@ import type { Client } from '../../client/client.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, findingOf, RefusedError, ToolError } from '../../errors.ts';
 import { IncomingBackup } from '../../format/backup/incoming.ts';
+import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import { OutputFile } from '../output-file.ts';
@@ -49,12 +53,23 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
   const saved = await file.write(async (staged) => {
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
     staged.seal();
-    const { facts } = await assertBackupUndamaged(staged.temporary, context).catch((error: unknown) => {
-      throw error instanceof CorruptError ? keepFailed(error, staged, options, context) : error;
+    const { facts } = await assertBackupUndamaged(staged.temporary, context).catch(async (error: unknown) => {
+      // The SHA-256 was right on arrival, so a file in which it is wrong was damaged by this host's disk.
+      throw error instanceof CorruptError && !(await hasWrongDigest(staged.temporary, fetched))
+        ? keepFailed(error, staged, options, context)
+        : error;
     });
     return { ...fetched, revision: facts.revision ?? 0, keyCount: facts.keys ?? 0 };
   });
   return { ...saved, endpoint, output, tookMs: performance.now() - began };
+}
+
+async function hasWrongDigest(path: string, { sizeBytes, sha256 }: ReceivedBackup): Promise<boolean> {
+  using source = openFile(path);
+  if (source.size !== sizeBytes) return true;
+  using digest = startSha256({ path, length: sizeBytes - TRAILER_SIZE });
+  const digests = [await digest.result, readAt(source, sizeBytes - TRAILER_SIZE, TRAILER_SIZE)];
+  return digests.some((one) => compareBytes(one, sha256) !== 0);
 }
 
 /** Renames a backup that failed its check, such as to `backup.db.damaged`. Returns the error that names the file. */
