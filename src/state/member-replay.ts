@@ -83,7 +83,7 @@ export function describeDisputed({ disputed }: Pick<Replay, 'disputed'>): string
   const [first] = disputed;
   return (
     first &&
-    `the replay rejected ${plural(disputed.length, 'transaction')} that earlier patch releases of etcd apply, first entry ${first.index} (${first.reason})`
+    `the replay rejected ${plural(disputed.length, 'request')} that earlier patch releases of etcd apply, first entry ${first.index} (${first.reason})`
   );
 }
 

@@ -18,7 +18,7 @@ import { checkPermission } from './permissions.ts';
 import { costOf } from './quota.ts';
 import { isRejection } from './rejected.ts';
 import { asCheckedByEarlyReleases, LIVE_RULES, type ReplayRules, withoutReads } from './replay-rules.ts';
-import { Users } from './users.ts';
+import { isPermissible, Users } from './users.ts';
 
 /** Position of an entry in the WAL. */
 export interface EntryPoint {
@@ -136,6 +136,9 @@ export class Applier {
     const name = nameOf(found.request, where);
     const { request } = found;
     const outcome = this.#requested(name, request, rules);
+    const { perm } = request.authRoleGrantPermission ?? {};
+    if (outcome.rejection && rules.mayGrantEmptyRange && perm && !isPermissible(perm))
+      return { ...outcome, isDisputed: true };
     if (!outcome.rejection || !request.txn || rules === LIVE_RULES || this.#passesChecks(request))
       return outcome;
     const checked = asCheckedByEarlyReleases(rules.dropsTxnReads ? withoutReads(request.txn) : request.txn);

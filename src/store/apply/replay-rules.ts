@@ -18,11 +18,13 @@ export interface ReplayRules {
    * Source: `Alarm` in etcd v3.5 server/etcdserver/apply.go.
    */
   alarmReplacesChecks: boolean;
+  /** Whether earlier patch releases grant a permission that covers no key. Seen in etcd 3.4.23. */
+  mayGrantEmptyRange?: boolean;
 }
 
 export const REPLAY_RULES: Record<Version, ReplayRules> = {
-  '3.4': { dropsTxnReads: true, alarmReplacesChecks: true },
-  '3.5': { dropsTxnReads: true, alarmReplacesChecks: true },
+  '3.4': { dropsTxnReads: true, alarmReplacesChecks: true, mayGrantEmptyRange: true },
+  '3.5': { dropsTxnReads: true, alarmReplacesChecks: true, mayGrantEmptyRange: true },
   '3.6': { dropsTxnReads: true, alarmReplacesChecks: false },
   '3.7': { dropsTxnReads: false, alarmReplacesChecks: false },
 };

@@ -22,7 +22,7 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
 import { joinLease, valueOf, viewKeyValue } from '../mvcc/key-value.ts';
-import { assertAmong, type MvccStore, rangeOf } from '../mvcc/store.ts';
+import { assertAmong, type MvccStore, rangeOf, scanOf } from '../mvcc/store.ts';
 import type { Head, Stored } from '../mvcc/stored-cache.ts';
 import type { Leases } from './leases.ts';
 import { answerRange, type ReadContext, readRange } from './range.ts';
@@ -121,15 +121,32 @@ function choose(space: KeySpace, { compare, success, failure }: TxnRequest): Cho
   };
 }
 
-function check(space: KeySpace, { ops }: Chosen): void {
+function check(space: KeySpace, { ops }: Chosen, deletions: DeleteRangeRequest[] = []): void {
   for (const { op, within } of ops) {
-    if (within) check(space, within);
+    if (within) check(space, within, deletions);
+    else if (op.requestDeleteRange) deletions.push(op.requestDeleteRange);
     else if (op.requestPut) {
       checkKey(space, op.requestPut);
+      if (needsDeletedKey(op.requestPut, deletions)) throw rejected('etcdserver: key not found');
       checkLease(space, op.requestPut);
     } else if (op.requestRange && op.requestRange.revision !== 0n)
       space.keys.assertHeld(Number(op.requestRange.revision));
   }
+}
+
+/**
+ * Returns whether a put keeps the value or the lease of a key that its transaction has deleted. etcd overlooks the overlap
+ * with a deletion that has no upper bound, and then panics in the write, so the transaction never takes effect.
+ */
+function needsDeletedKey(
+  { key, ignoreValue, ignoreLease }: PutRequest,
+  deletions: readonly DeleteRangeRequest[],
+): boolean {
+  if (!ignoreValue && !ignoreLease) return false;
+  return deletions.some((deletion) => {
+    const { from, to } = scanOf(deletion);
+    return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
+  });
 }
 
 function run(space: KeySpace, change: KeyChange, { isSuccess, ops }: Chosen): TxnResponse {

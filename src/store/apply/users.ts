@@ -278,7 +278,7 @@ export class Users {
 }
 
 /** Returns whether the permission covers at least one key. */
-function isPermissible({ key, rangeEnd }: Permission): boolean {
+export function isPermissible({ key, rangeEnd }: Permission): boolean {
   if (key.length === 0) return false;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return rangeEnd.length === 0 || isOpen || compareBytes(key, rangeEnd) < 0;
