@@ -44,8 +44,8 @@ export interface Bump {
 interface BumpInputs {
   /** Revision of the backup. */
   revision: number;
-  /** Whether etcdkit derived the backup, so that it can be ahead of every member. */
-  isDerived?: boolean;
+  /** Number of revisions that an edit may have added to the backup, by which it is ahead of every member. */
+  editedCount?: number;
   /** The input from which the backup was recovered, if it can hold later revisions. */
   original?: OpenedInput | undefined;
   oldDataDirs?: readonly string[] | undefined;
@@ -54,7 +54,7 @@ interface BumpInputs {
 /** Computes the bump. Throws if an old directory is missing, is not etcd's, or is in use. */
 export async function planBump(
   bump: number | 'auto',
-  { revision, isDerived = false, original, oldDataDirs = [] }: BumpInputs,
+  { revision, editedCount = 0, original, oldDataDirs = [] }: BumpInputs,
   context: Context,
 ): Promise<Bump | undefined> {
   if (bump === 0) return undefined;
@@ -63,7 +63,7 @@ export async function planBump(
     if (original) old.push(await readOldRevision(original));
     const given: OldRevision[] = [];
     for (const path of oldDataDirs) given.push(await readOldDirectory(path, context));
-    const isReached = isDerived || [...old, ...given].some((one) => one.revision >= revision);
+    const isReached = given.some((one) => one.revision >= revision - editedCount);
     old.push(...given.map((one) => markOutdated(one, isReached)));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;

@@ -60,7 +60,7 @@ describe('a bump from an old data directory', () => {
   });
 
   test('is at least the margin', async () => {
-    const inputs = { revision: 5000, isDerived: true, oldDataDirs: [oldDataDir()] };
+    const inputs = { revision: 5000, editedCount: 5000, oldDataDirs: [oldDataDir()] };
     const bump = (await planBump('auto', inputs, plainContext()))!;
     assert.equal(bump.amount, BUMP_MARGIN);
     assert.equal(bump.newRevision, 5000 + BUMP_MARGIN);
