@@ -30,7 +30,9 @@ export { migrate, type MigrateOptions, type MigrateReport } from './ops/maintena
 export { checkV2Store, type V2StoreOptions, type V2StoreReport } from './ops/maintenance/v2store.ts';
 export { createBundle, type CreateOptions, type CreateReport } from './ops/bundle/create.ts';
 export { drill, type DrillReport } from './ops/drill.ts';
-export { recover, type RecoverOptions, type RecoverReport } from './ops/recover.ts';
+export { recover, type RecoverOptions } from './ops/recover.ts';
+export type { RecoverReport } from './ops/recover-summary.ts';
+export type { RecoveryVerdict } from './recovery/audit/audit.ts';
 export { verifyAgainstCluster } from './ops/cluster/cluster-match.ts';
 export { restoreKeys, type RestoreKeysOptions, type RestoreKeysReport } from './ops/cluster/restore-keys.ts';
 export { editDatabase, type OfflineEditOptions, type EditReport } from './ops/maintenance/edit.ts';

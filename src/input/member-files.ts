@@ -5,7 +5,7 @@ import { openFile } from '../bytes/disk/source.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
-import { OpenedInput } from './input.ts';
+import type { OpenedInput } from './input.ts';
 
 export interface InputFiles {
   /** Paths of the database, and of those received from a leader. */

@@ -1,9 +1,28 @@
-/** Sentences about a recovery that `recover`, `snapshot restore` and `snapshot verify` share. */
+/** The report of a recovery, and the sentences about it that `recover`, `snapshot restore` and `snapshot verify` share. */
 import { plural } from '../bytes/text/humanize.ts';
+import type { Audit } from '../recovery/audit/audit.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
-import { LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
+import type { RecoveryPlan } from '../recovery/plan.ts';
+import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
 import { countRevisions } from '../state/ranges.ts';
-import type { RecoverReport } from './recover.ts';
+import type { encodeOrigin } from '../store/schema/origin.ts';
+import { isEdited, type Origin } from '../store/schema/origin.ts';
+
+export interface RecoverReport
+  extends
+    Pick<
+      RecoveryPlan,
+      'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
+    >,
+    Pick<Audit, 'verdict' | 'limits' | 'uncoveredCount'> {
+  paths: string[];
+  /** The inputs that can know a higher revision than the result, which a restore must exceed. */
+  laterPaths: string[];
+  affected: AffectedGroup[];
+  /** Undefined if only the plan was made. */
+  backup: { path: string; sizeBytes: number; sha256: Uint8Array } | undefined;
+  tookMs: number;
+}
 
 const BASES: Record<RecoveryBaseKind, (path: string) => string> = {
   backup: (path) => `the backup ${path}`,
@@ -42,6 +61,11 @@ export function describeRecovery(report: RecoverReport): string[] {
   ];
 }
 
+/** A result after its audit. */
+export type JudgedResult = Pick<RecoverReport, 'verdict' | 'revision' | 'limits' | 'losses' | 'affected'> & {
+  until?: string | undefined;
+};
+
 /** Returns the verdict with its reason, or with the amount of the loss. */
 export function describeVerdict({
   verdict,
@@ -49,10 +73,12 @@ export function describeVerdict({
   limits,
   losses,
   affected,
-}: Pick<RecoverReport, 'verdict' | 'revision' | 'limits' | 'losses' | 'affected'>): string {
+  until,
+}: JudgedResult): string {
   const head = `${verdict} up to revision ${revision}`;
   if (verdict === 'COMPLETE') return head;
-  if (verdict === 'CONSISTENT') return `${head} (later writes may have existed: ${limits.join('; ')})`;
+  if (verdict === 'CONSISTENT')
+    return `${head} (${until === undefined ? 'later writes may have existed: ' : ''}${limits.join('; ')})`;
   const revisionCount = countRevisions(
     losses.flatMap((loss) => (loss.kind === 'revisions' ? loss.revisions! : [])),
   );
@@ -69,4 +95,21 @@ export function describeVerdict({
 /** Returns whether `--keep-tail` would avoid every loss. */
 export function lacksOnlyTail({ losses }: Pick<RecoverReport, 'losses'>): boolean {
   return losses.length > 0 && losses.every(({ kind }) => kind === 'uncommitted');
+}
+
+/** Returns the origin record of a result. It names no path, so the same inputs give the same bytes anywhere. */
+export function originOfResult(
+  { losses, affected, verdict, until }: JudgedResult,
+  { command, isExact, earlier }: { command: string; isExact: boolean; earlier?: Origin | undefined },
+): Parameters<typeof encodeOrigin>[0] {
+  const isLossy = verdict === 'PARTIAL';
+  const kinds = [...losses.map(({ kind }) => kind), ...(affected.length > 0 ? (['values'] as const) : [])];
+  const inexact =
+    until === undefined ? 'applied entries that are not known to be committed' : `stopped at ${until}`;
+  const changes = new Set([
+    ...(earlier?.changes ?? []),
+    ...(isExact || (isLossy && until === undefined) ? [] : [inexact]),
+    ...kinds.map((kind) => LOSS_KINDS[kind]),
+  ]);
+  return { command: isEdited(earlier) ? earlier!.command : command, changes: [...changes], isLossy };
 }

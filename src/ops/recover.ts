@@ -5,28 +5,21 @@ import { basename, dirname, resolve } from 'node:path';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, discard, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { affectedBy, ToolError, UsageError } from '../errors.ts';
-import { listBackups } from '../input/backup-list.ts';
+import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
+import { type BackupList, listBackups } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
-import {
-  type AffectedGroup,
-  type AffectedKey,
-  groupByUncertainty,
-  type Loss,
-  LOSS_KINDS,
-} from '../state/losses.ts';
+import { type AffectedKey, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
-import { isDataError } from '../state/base.ts';
-import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
+import { originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup } from './write-backup.ts';
 
 export interface RecoverOptions extends RecoveryOptions {
@@ -36,22 +29,6 @@ export interface RecoverOptions extends RecoveryOptions {
   lost?: string | undefined;
   /** WAL directory of the only data directory among the inputs, if it is outside of it. */
   walDir?: string | undefined;
-}
-
-export interface RecoverReport
-  extends
-    Pick<
-      RecoveryPlan,
-      'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
-    >,
-    Pick<Audit, 'verdict' | 'limits' | 'uncoveredCount'> {
-  paths: string[];
-  /** The inputs that can know a higher revision than the result, which a restore must exceed. */
-  laterPaths: string[];
-  affected: AffectedGroup[];
-  /** Undefined if only the plan was made. */
-  backup: { path: string; sizeBytes: number; sha256: Uint8Array } | undefined;
-  tookMs: number;
 }
 
 const FILE_MODE = 0o600;
@@ -78,21 +55,26 @@ export async function recover(
   const inputs: OpenedInput[] = [];
   const unreadable = new Map<string, ToolError>();
   try {
-    for (const path of new Set(paths.flatMap(withBackupsOf))) {
+    const lists = paths.map(backupsIn);
+    for (const path of new Set(lists.flatMap((list) => list.paths))) {
       try {
         inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
       } catch (error) {
-        if (!isDataError(error) || affectedBy(error) === 'path' || error.code === 'io.not-found') throw error;
+        const isListed = error instanceof ToolError && error.code === 'io.not-found' && !paths.includes(path);
+        if (!isListed && !isUnreadable(error)) throw error;
         unreadable.set(path, error);
       }
     }
     if (inputs.length === 0) throw [...unreadable.values()][0]!;
+    const skipped = lists
+      .flatMap((list) => list.skipped)
+      .map(({ path, reason }) => `${path} is skipped: ${reason}`);
     const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
     if (options.walDir !== undefined && inputs.every((input) => input.isFile))
       inputs.push(await openDamagedInput(options.walDir, {}, context));
     return await inputs.reduce(
       (work, input) => input.withDisplayPaths(work),
-      recoverOpened(inputs, { ...options, unreadable: reasons }, context),
+      recoverOpened(inputs, { ...options, unreadable: reasons, skipped }, context),
     );
   } finally {
     for (const input of inputs) input[Symbol.dispose]();
@@ -100,24 +82,29 @@ export async function recover(
 }
 
 /** Returns the files in a folder of backups, and any other path as it is. */
-function withBackupsOf(path: string): string[] {
-  const backups = listBackups(path)?.paths ?? [];
-  return backups.length > 0 ? backups : [path];
+function backupsIn(path: string): BackupList {
+  const list = listBackups(path);
+  return list && list.paths.length > 0 ? list : { paths: [path], skipped: [] };
+}
+
+/** Returns whether the content of an input is the problem, and not its path or the machine. */
+function isUnreadable(error: unknown): error is ToolError {
+  return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
 
 /**
- * Like `recover`, for inputs that are already open. `unreadable` has a sentence for each input that could not be opened.
+ * Like `recover`, for inputs that are already open. `unreadable` and `skipped` have a sentence for each other input.
  * `accept` can throw to prevent the writing.
  */
 export async function recoverOpened(
   inputs: readonly OpenedInput[],
-  options: RecoverOptions & { unreadable?: readonly string[] },
+  options: RecoverOptions & { unreadable?: readonly string[]; skipped?: readonly string[] },
   context: Context,
   accept: (plan: RecoverReport) => void = () => {},
 ): Promise<RecoverReport> {
   const began = performance.now();
   const { signal, progress, disk } = context;
-  const { unreadable = [] } = options;
+  const { unreadable = [], skipped = [] } = options;
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
   using recoveryInputs = await RecoveryInputs.read(inputs, pacer);
   const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, {
@@ -150,7 +137,7 @@ export async function recoverOpened(
     origin: plan.origin,
     losses,
     affected: groupByUncertainty(affectedKeys()),
-    warnings: [...unreadable, ...plan.warnings],
+    warnings: [...skipped, ...unreadable, ...plan.warnings],
     backup: undefined,
     tookMs: 0,
   };
@@ -162,7 +149,14 @@ export async function recoverOpened(
   try {
     if (options.output !== undefined) {
       const inputBytes = recoveryInputs.sizeBytes;
-      const rows = withOrigin(plan, report, audit);
+      const rows = new Overlay(plan.rows);
+      const origin = originOfResult(report, {
+        command: 'recover',
+        isExact: audit.isExact,
+        earlier: plan.origin,
+      });
+      const state = { ...schemaOfView(rows, base.path, () => {}), revision };
+      rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
       const content = { open: () => viewSource(rows, inputBytes), inputBytes };
       const { sizeBytes, sha256 } = await writeBackup(content, stage(options.output), context);
       report.backup = { path: options.output, sizeBytes, sha256 };
@@ -195,29 +189,6 @@ async function planAndAudit(
   if (end !== undefined && audit.verdict !== 'PARTIAL')
     throw new ToolError('mvcc.future', `${until} is in the future: the inputs end at ${end}`);
   return { plan, audit };
-}
-
-/** Returns the rows with their origin record. It names no path, so the same inputs give the same bytes anywhere. */
-function withOrigin(
-  plan: RecoveryPlan,
-  { losses, affected, verdict }: RecoverReport,
-  { isExact }: Audit,
-): BackendView {
-  const { origin: earlier, revision, until } = plan;
-  const isLossy = verdict === 'PARTIAL';
-  const kinds = [...losses.map(({ kind }) => kind), ...(affected.length > 0 ? (['values'] as const) : [])];
-  const inexact =
-    until === undefined ? 'applied entries that are not known to be committed' : `stopped at ${until}`;
-  const changes = new Set([
-    ...(earlier?.changes ?? []),
-    ...(isExact || (isLossy && until === undefined) ? [] : [inexact]),
-    ...kinds.map((kind) => LOSS_KINDS[kind]),
-  ]);
-  const rows = new Overlay(plan.rows);
-  const state = { ...schemaOfView(rows, plan.base.path, () => {}), revision };
-  const origin = { command: earlier?.command ?? 'recover', changes: [...changes], isLossy };
-  rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
-  return rows;
 }
 
 const KIND_ORDER = Object.keys(LOSS_KINDS);

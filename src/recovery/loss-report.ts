@@ -70,7 +70,15 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       ];
       yield* distinct(...unapplied.map((entries) => namedKeys(entries, 'not-applied')));
     },
-    warnings: [...damage, ...result.warnings],
+    warnings: [
+      ...damage,
+      ...result.warnings,
+      ...(behindGap
+        ? [
+            `the intact entries up to ${behindGap.upTo} were applied too, and the result is compacted at a higher revision than the cluster had`,
+          ]
+        : []),
+    ],
   };
 }
 

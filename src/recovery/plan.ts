@@ -9,7 +9,7 @@ import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { describeUnused, type Origin } from '../store/schema/origin.ts';
+import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import { claimedSource, type RecoveryClaim } from './audit/case.ts';
@@ -70,9 +70,7 @@ export async function planRecovery(
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
-  const [earlier] = derived
-    .filter(({ origin }) => origin!.command === 'recover')
-    .sort((a, b) => indexOf(b) - indexOf(a));
+  const [earlier] = derived.filter(({ origin }) => !isEdited(origin)).sort((a, b) => indexOf(b) - indexOf(a));
   const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
       if (earlier && error instanceof ToolError && error.code === 'recover.nothing') return undefined;
@@ -80,8 +78,12 @@ export async function planRecovery(
     },
   );
   // An earlier result with losses ranks below the files that it was made from.
-  const reached = plan && (schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex ?? 0);
-  if (plan && (!earlier || options.until || indexOf(earlier) <= reached!)) return plan;
+  const applied = plan && schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex;
+  const reached = Math.max(
+    applied ?? 0,
+    ...wals.map(({ wal }) => (earlier?.origin!.isLossy ? 0 : wal.lastIndex)),
+  );
+  if (plan && (!earlier || options.until || indexOf(earlier) <= reached)) return plan;
   return await planFrom({ databases: [earlier!], wals: [], derived: [], warnings }, options, pacer);
 }
 
@@ -201,6 +203,7 @@ async function findGoal(until: Until | undefined, planning: Planning): Promise<F
     }
   }
   let result: FoundGoal | ToolError | undefined;
+  let searchedFrom = Infinity;
   for await (const searched of histories()) {
     const { rows, base } = searched;
     const subject = {
@@ -218,8 +221,9 @@ async function findGoal(until: Until | undefined, planning: Planning): Promise<F
       if (revision >= base.compactRevision) break;
     } catch (error) {
       if (!(error instanceof ToolError) || error.code !== 'recover.until') throw error;
-      // A later search covers older history, so its error replaces the earlier one.
-      if (!result || result instanceof ToolError) result = error;
+      // The error of the search that covers most history is the most useful one.
+      if (!result || (result instanceof ToolError && base.compactRevision <= searchedFrom)) result = error;
+      searchedFrom = Math.min(searchedFrom, base.compactRevision);
     }
   }
   if (result instanceof ToolError) throw result;
@@ -261,7 +265,7 @@ async function mayBeLater(
   if (name === base.path && base.kind !== 'older meta page' && isRootCertain) return false;
   if (live && live.revision > revision) return true;
   const hasLaterEntry = (live?.index ?? Infinity) > (point?.index ?? 0);
-  if (isRootCertain && (!hasLaterEntry || (await database.check(pacer)))) return false;
+  if (isRootCertain && !database.damage && (!hasLaterEntry || (await database.check(pacer)))) return false;
   const last = await database.lastPosition(pacer);
   return last.revision > revision || (last.revision === revision && last.index > (point?.index ?? 0));
 }

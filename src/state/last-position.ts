@@ -3,7 +3,7 @@ import type { Source } from '../bytes/disk/source.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
 import { eachPage, type PagedFile } from '../format/bolt/page-scan.ts';
-import { Page } from '../format/bolt/page.ts';
+import type { Page } from '../format/bolt/page.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { RecordView } from '../store/mvcc/record.ts';

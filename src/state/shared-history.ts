@@ -60,17 +60,6 @@ export function rowsAt(rows: BackendView, revision: number): Pair[] | undefined 
   }
 }
 
-/** Compares the records of one revision. A compaction or damage may have removed some of them on either side. */
-export function compareRevision(a: readonly Pair[], b: readonly Pair[]): Relation {
-  const positionOf = ({ key }: Pair): string => key.subarray(0, REVISION_SIZE).join();
-  const others = new Map(b.map((row) => [positionOf(row), row.value]));
-  const shared = a.filter((row) => others.has(positionOf(row)));
-  if (shared.length === 0) return 'unknown';
-  return shared.every((row) => compareBytes(row.value, others.get(positionOf(row))!) === 0)
-    ? 'same'
-    : 'different';
-}
-
 /**
  * Returns the revisions that identify a state: the last one, and the last one with a put, because many entries can
  * have written a tombstone. The list is empty if the last revision is compacted or unreadable.

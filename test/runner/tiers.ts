@@ -94,7 +94,7 @@ export const GATE = [
   'recovery/replay-to',
   'recovery/bases',
   'recovery/audit/audit',
-  'recovery/audit/cases',
+  'recovery/plan',
   'recovery/salvage/repair-history',
   'ops/recover',
   'recovery/inputs/inputs',

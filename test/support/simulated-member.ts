@@ -35,6 +35,8 @@ interface DirectoryOptions {
   /** First entry of the WAL. Above 1, the WAL looks purged and has a raft snapshot there. */
   firstIndex?: number;
   lastIndex?: number;
+  /** Id of the cluster. The default differs for each member. */
+  clusterId?: bigint;
   /** Entries that begin a new segment. */
   cuts?: readonly number[];
 }
@@ -155,7 +157,7 @@ export class SimulatedMember {
         preallocateBytes,
         crc,
       });
-      writer.metadata({ nodeId: this.#id, clusterId: this.#id + 1n });
+      writer.metadata({ nodeId: this.#id, clusterId: options.clusterId ?? this.#id + 1n });
       if (start === 1) writer.snapshot(snapshot);
       for (const entry of this.#entries.slice(start - 1, end)) writer.entry(entry);
       writer.state({ term: this.term, vote: this.#id, commit: end });

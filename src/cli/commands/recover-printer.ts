@@ -2,8 +2,13 @@
 import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { restoreCommand } from '../../check/advice.ts';
-import { describeBase, describeVerdict, lacksOnlyTail } from '../../ops/recover-summary.ts';
-import { affectedJson, type RecoverReport } from '../../ops/recover.ts';
+import {
+  describeBase,
+  describeVerdict,
+  lacksOnlyTail,
+  type RecoverReport,
+} from '../../ops/recover-summary.ts';
+import { affectedJson } from '../../ops/recover.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from '../print/maintenance.ts';

@@ -17,9 +17,10 @@ import { openBase } from '../../state/base.ts';
 import { groupByUncertainty } from '../../state/losses.ts';
 import { DISPUTED_REMEDY, type MemberReplay, replayMember } from '../../state/member-replay.ts';
 import { boltSource } from '../../store/rewrite.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../../store/schema/origin.ts';
 import type { Version } from '../../store/versions.ts';
 import { OutputFile } from '../output-file.ts';
-import { describeLosses, describeVerdict, lacksOnlyTail } from '../recover-summary.ts';
+import { describeLosses, describeVerdict, lacksOnlyTail, originOfResult } from '../recover-summary.ts';
 import { writeBackup, type WrittenBackup } from '../write-backup.ts';
 
 export interface SaveOptions {
@@ -78,6 +79,16 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     const audit = await auditResult(claim, [input], { pacer, disk: context.disk });
     const judged = { ...audit, revision: replay.revision, affected: groupByUncertainty(audit.keys) };
     if (audit.verdict === 'PARTIAL' && !options.acceptsLoss) throw lossError(judged, dataDir);
+    const schema = schemaOfView(rows, source.name);
+    // An exact result is like the backup of a running member, and needs no origin record.
+    if (!audit.isExact) {
+      const origin = originOfResult(judged, { command: 'save', isExact: false });
+      rows.put(
+        'meta',
+        Buffer.from(ORIGIN_KEY),
+        encodeOrigin(origin, { ...schema, revision: replay.revision }),
+      );
+    }
     // A BoltFile that reads a page for the second time reports a duplicate reference.
     const content = {
       open: () => boltSource(new BoltFile(source)),
@@ -89,8 +100,7 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       base.assertUnchanged();
       return backup;
     });
-    const { members } = schemaOfView(rows, source.name);
-    const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(members.length)];
+    const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(schema.members.length)];
     const { verdict, limits } = audit;
     return {
       ...replay,

@@ -5,18 +5,24 @@
  */
 import { OTHER_WRITES, v3RequestOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
-import { OpenedInput } from '../../input/input.ts';
-import { EffectiveWal, type WalEntry } from '../../member/effective-wal.ts';
+import type { OpenedInput } from '../../input/input.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
+import { type WalEntry } from '../../member/effective-wal.ts';
+import { readUsableSnaps } from '../../member/snap-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Loss } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
-import { type AuditCase, placeState, type RecoveryClaim } from './case.ts';
+import type { BucketName } from '../../store/schema/buckets.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { auditAccounts } from './accounts.ts';
+import { type AuditCase, type PlacedState, placeState, type RecoveryClaim } from './case.ts';
 import { auditDatabases } from './databases.ts';
 import { auditEnd } from './end.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
+import { ACCOUNT_BUCKETS } from './states.ts';
 import { auditValues } from './values.ts';
-import { Witnesses } from './witnesses.ts';
+import { type MemberWitness, Witnesses } from './witnesses.ts';
 
 /**
  * - `COMPLETE`: the cluster had this state, and acknowledged no write after it. With `--until`: the state at that point.
@@ -33,7 +39,6 @@ export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'g
   isExact: boolean;
 }
 
-const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
 const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
 const NO_SOURCE: Loss = {
   kind: 'unproven',
@@ -86,6 +91,7 @@ async function auditClaim(
   const isExact = source !== undefined && audit.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await auditDatabases(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
+  if (source) await auditAccounts(audit, source);
   auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
@@ -106,11 +112,25 @@ async function auditClaim(
   };
 }
 
-function auditV2Keys({ witnesses, losses }: AuditCase): void {
+function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
+  const members = witnesses.members.filter(({ wal }) => wal !== undefined);
+  if (schemaTraitsOf(result.schema).usesV2Store && members.length > 0 && !members.some(hasV2Store)) {
+    const message = `${members[0]!.name} has no usable .snap file, so any keys of the v2 API are lost`;
+    losses.push({ kind: 'bucket', message });
+  }
   for (const { name, wal, member } of witnesses.wals) {
     const message = findV2Keys({ name: member?.name ?? name, snapDir: member?.snapDir, wal });
     if (message) losses.push({ kind: 'bucket', message: `${message}; etcd --force-new-cluster keeps them` });
   }
+}
+
+/** Returns whether the files show the whole v2 store: from the first entry, or from a raft snapshot. */
+function hasV2Store({ snapDir, wal: own }: MemberWitness): boolean {
+  const { wal } = own!;
+  if (wal.spans()[0]?.firstIndex === 1 || wal.isRestored) return true;
+  return readUsableSnaps(snapDir, { warn() {} }).snaps.some(
+    ({ store, index }) => store && index + 1 >= wal.firstIndex,
+  );
 }
 
 function findV2Keys({
@@ -171,32 +191,33 @@ function isRolledBack(source: ProvenSource, { claim: { until }, result }: AuditC
   );
 }
 
-/** Users and roles have no history. Records a loss unless they are known not to have changed since the point. */
+/** Only keys have a history. Records a limit for the other rows, and a loss if users or roles are known to have changed. */
 async function auditRollback(
   source: ProvenSource,
-  { claim, result, ownWals, losses, pacer }: AuditCase,
+  { claim, result, ownWals, losses, limits, pacer }: AuditCase,
 ): Promise<void> {
-  const hasAccounts = ACCOUNT_BUCKETS.some(
-    (bucket) => !source.rows.scan(bucket)[Symbol.iterator]().next().done,
-  );
+  if (hasRows(result, 'lease')) limits.push(`the leases are those of revision ${source.revision}`);
+  const hasAccounts = ACCOUNT_BUCKETS.some((bucket) => hasRows(source, bucket));
   const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
-  if (!hasAccounts && !wal?.cluster.lastAccessChange) return;
-  if (wal) {
-    const after = Math.max(wal.firstIndex - 1, lastAccountChange(wal, source.index));
-    if (after === 0 || (!hasAccounts && after < wal.firstIndex)) return;
-    const until = claim.until!;
-    const [anchor] = await findAnchors(source.rows, wal.entries({ after, upTo: source.index }), pacer);
-    if ('index' in until ? after <= until.index : anchor && anchor.revision <= result.revision + 1) return;
-  }
-  losses.push({
-    kind: 'bucket',
-    message: `users and roles have no history, and may have changed between revisions ${result.revision} and ${source.revision}`,
-  });
+  const changed = wal ? lastAccountChange(wal, source.index) : 0;
+  if (changed === 0 && (!hasAccounts || wal?.firstIndex === 1)) return;
+  const after = changed || (wal?.firstIndex ?? Infinity) - 1;
+  const [anchor] = wal
+    ? await findAnchors(source.rows, wal.entries({ after, upTo: source.index }), pacer)
+    : [];
+  const until = claim.until!;
+  if ('index' in until ? after <= until.index : anchor && anchor.revision <= result.revision + 1) return;
+  const message = `the users and roles are those of revision ${source.revision}`;
+  if (changed === 0) limits.push(message);
+  else losses.push({ kind: 'bucket', message: `${message}, and entry ${changed} has changed them` });
 }
+
+const hasRows = ({ rows }: PlacedState, bucket: BucketName): boolean =>
+  !rows.scan(bucket)[Symbol.iterator]().next().done;
 
 function lastAccountChange(wal: EffectiveWal, upTo: number): number {
   let last = 0;
-  for (const entry of wal.entries({ after: 0, upTo: Math.min(upTo, wal.cluster.lastAccessChange) })) {
+  for (const entry of wal.entries({ after: 0, upTo })) {
     const request = v3RequestOf(entry);
     if (request && ACCOUNT_WRITES.some((name) => request[name])) last = entry.index;
   }

@@ -1,6 +1,6 @@
 /** The subject of an audit, and the record of what it has failed to prove. */
 import type { Disk } from '../../bytes/disk/disk.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { checkAgreement } from '../../check/agreement.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
 import { isCertainSpan } from '../../member/effective-wal.ts';
@@ -14,7 +14,8 @@ import { EMPTY_STORE_REVISION, findNewestRevision } from '../../store/mvcc/newes
 import { MvccStore } from '../../store/mvcc/store.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
-import { type WalWitness, Witnesses } from './witnesses.ts';
+import type { Witnesses } from './witnesses.ts';
+import { type WalWitness } from './witnesses.ts';
 
 /** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
 export interface RecoveryClaim {

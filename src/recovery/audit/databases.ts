@@ -1,25 +1,29 @@
 /** Places every database before or after the result, and requires that it agrees with the result or is explained. */
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
 import type { Loss } from '../../state/losses.ts';
 import { lastWritesOf, leadsTo, shareMember } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import { describeUnused } from '../../store/schema/origin.ts';
+import type { BucketName } from '../../store/schema/buckets.ts';
+import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
 import { isFromStart, type ProvenSource } from './source.ts';
-import { ACCESS_BUCKETS, findConflictingKeys, findDifferentRow } from './states.ts';
-import type { DatabaseWitness } from './witnesses.ts';
+import { ACCESS_BUCKETS, ACCOUNT_BUCKETS, findConflictingKeys, findDifferentRow } from './states.ts';
+import type { DatabaseWitness, WalWitness } from './witnesses.ts';
 
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */
 export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
   let confirmedRevision = 0;
   for (const database of audit.witnesses.databases) {
     const { name, origin, damage } = database;
-    const isSource = name === source?.witness?.name;
+    // If the source is the older tree of a file, the live tree is a witness like any other.
+    const isSource = name === source?.witness?.name && audit.claim.source?.kind === 'live';
     const isCompared =
-      source !== undefined && !isSource && damage === undefined && origin?.command !== 'recover';
+      source !== undefined && !isSource && damage === undefined && (!origin || isEdited(origin));
     const loss = isSource && damage === undefined ? undefined : placeDatabase(database, audit, isSource);
     if (loss) audit.losses.push(loss);
     else if (isCompared && (await agrees(database, audit, source)) && !isCopy(database, source.witness))
@@ -38,7 +42,7 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
   const { result, claim } = audit;
   const isOtherCluster = schema !== undefined && !shareMember(schema, result.schema);
   const isUsed = isSource || isDeepStrictEqual(origin, result.schema.storedOrigin);
-  if (origin && origin.command !== 'recover' && !isOtherCluster && !isUsed && !isRestored(audit))
+  if (origin && isEdited(origin) && !isOtherCluster && !isUsed && !isRestored(audit))
     return {
       kind: 'history',
       message: describeUnused(name, origin),
@@ -47,16 +51,21 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
   const isRenumbered =
     damage === undefined && (index - result.index) * (revision - result.revision) < 0 && !origin;
   const isOtherHistory =
-    isOtherCluster || isRenumbered || (looksRestored(database) && isNeverRestored(audit) && !origin);
-  if (isOtherHistory) {
+    isOtherCluster ||
+    isRenumbered ||
+    (!database.isOpen && looksRestored(database) && isNeverRestored(audit) && !origin);
+  // The WAL of its own directory explains a database whose records and consistent index do not fit.
+  const isOwn =
+    database.member?.wal !== undefined && audit.ownWals.has(database.member.wal) && !isOtherCluster;
+  if (isOtherHistory && !isOwn) {
     const isAncestor = revision <= result.revision && mayDescend(audit, database);
     if (isAncestor || (claim.until && !isOtherCluster && revision > result.revision)) return undefined;
     return { kind: 'history', message: `${name} is of another history, and may hold later writes` };
   }
   // The revision of a partial recovery is raised. An undamaged file at the same revision is compared instead.
   const isLater =
-    origin?.command === 'recover'
-      ? index > result.index
+    origin && !isEdited(origin)
+      ? index > result.index && !isJudgedByWal(database, audit)
       : revision > result.revision || (damage !== undefined && index > result.index);
   if (!isLater || claim.until) return undefined;
   const position = revision > result.revision ? `revision ${revision}` : `entry ${index}`;
@@ -64,6 +73,13 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
     kind: 'later-writes',
     message: `writes after revision ${result.revision} are missing: ${name} reaches ${position}`,
   };
+}
+
+/** Returns whether a derived backup ends in entries that a WAL still has, and that may never have been committed. */
+function isJudgedByWal({ origin, index, schema }: DatabaseWitness, { ownWals }: AuditCase): boolean {
+  const holds = ({ wal }: WalWitness): boolean =>
+    wal.termAt(index) !== undefined && wal.termAt(index) === (schema?.term ?? wal.termAt(index));
+  return startsHistory(origin) && [...ownWals].some(holds);
 }
 
 /** Returns whether a state has more revisions than entries, which only a restore causes. */
@@ -83,28 +99,16 @@ function mayDescend(audit: AuditCase, database: DatabaseWitness): boolean {
 
 /** Compares an undamaged database with the result. Records a loss for a difference that nothing explains. */
 async function agrees(database: DatabaseWitness, audit: AuditCase, source: ProvenSource): Promise<boolean> {
-  const { result, claim, losses, keys, pacer, disk } = audit;
+  const { result, losses, keys, pacer, disk } = audit;
   const state = placeState(new BoltView(database.source), database.name);
   const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
   const isLaterLossy = later === result && source.witness?.origin?.isLossy;
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
-  const isAtResult =
-    state.revision === result.revision &&
-    state.index >= result.index &&
-    shareMember(state.schema, result.schema);
-  // etcd 3.4 changes the small buckets without advancing its consistent index.
-  const hasSameAccess =
-    !isAtResult ||
-    claim.until !== undefined ||
-    !schemaTraitsOf(state.schema).keepsBucketsCurrent ||
-    (await findDifferentRow(result.rows, state.rows, ACCESS_BUCKETS, pacer)) === undefined;
-  if (conflicts.size === 0 && hasSameAccess) return true;
+  const difference = await findAccessDifference(state, audit);
+  if (conflicts.size === 0 && difference === undefined) return true;
   if (await isRefutedByWal(database, state, audit)) return false;
-  if (!hasSameAccess)
-    losses.push({
-      kind: 'bucket',
-      message: `${database.name} has other leases, users or roles, at entry ${state.index}`,
-    });
+  if (difference !== undefined)
+    losses.push({ kind: 'bucket', message: `${database.name} has ${difference} than the result` });
   if (conflicts.size > 0)
     losses.push({
       kind: 'history',
@@ -112,6 +116,40 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
     });
   for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
   return false;
+}
+
+/** Returns how the leases, users or roles of a state contradict those of the result, if they do. */
+async function findAccessDifference(state: PlacedState, audit: AuditCase): Promise<string | undefined> {
+  const { result, claim, ownWals, pacer } = audit;
+  const differs = async (buckets: readonly BucketName[]): Promise<boolean> =>
+    (await findDifferentRow(result.rows, state.rows, buckets, pacer)) !== undefined;
+  // Every change of a user or a role raises the auth revision.
+  const lead = (state.schema.authRevision ?? 1) - (result.schema.authRevision ?? 1);
+  if (lead === 0 && (await differs(ACCOUNT_BUCKETS))) return 'other users or roles';
+  if (claim.until) return undefined;
+  if (state.revision !== result.revision)
+    return hasOtherTtl(state, audit) ? 'a lease with another TTL' : undefined;
+  if (lead > 0) return 'later users or roles';
+  // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
+  const isOrdered =
+    state.index < result.index || (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0);
+  if (isOrdered || !shareMember(state.schema, result.schema))
+    return hasOtherTtl(state, audit) ? 'a lease with another TTL' : undefined;
+  return (await differs(ACCESS_BUCKETS)) ? 'other leases, users or roles' : undefined;
+}
+
+/** Returns whether a lease has changed its TTL since an earlier state, although the WAL has not granted it again. */
+function hasOtherTtl({ rows, index }: PlacedState, { result, ownWals }: AuditCase): boolean {
+  const changed = new Set<bigint>();
+  for (const { key, value } of rows.scan('lease')) {
+    const [{ id, ttl }, later] = [leaseMessage.decode(value), result.rows.get('lease', key)];
+    if (later && leaseMessage.decode(later).ttl !== ttl) changed.add(id);
+  }
+  const wal =
+    changed.size > 0 ? [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal : undefined;
+  for (const entry of wal?.entries({ after: index, upTo: result.index }) ?? [])
+    changed.delete(v3RequestOf(entry)?.leaseGrant?.id ?? 0n);
+  return wal !== undefined && changed.size > 0;
 }
 
 /** Returns whether the database is of the result's history, but contradicts an entry with a valid CRC. */

@@ -40,8 +40,14 @@ export function auditEnd(audit: AuditCase, isProven: boolean): void {
   const isReached = intact.some(({ wal }) => wal.lastIndex >= result.index);
   if (isReached) limits.push(...open);
   else open.forEach(later);
+  const reachedIds = wals.flatMap(({ wal }) =>
+    wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
+  );
+  const behind = intact.filter(({ wal }) => !reachedIds.includes(wal.reader.metadata?.nodeId));
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
+  else if (limits.length === 0 && isMajority(behind, result.schema))
+    limits.push('some directories are old copies, because most voters lack a committed entry');
   else if (!isMajority(intact, result.schema) || !isMajority(intact, withPromotedLearners(result.schema)))
     limits.push(
       `only ${countVoters(intact, result.schema)} of ${plural(voterCount, 'voter')} can show the end`,

@@ -2,22 +2,18 @@
  * Proves that the result is an undamaged database, or the empty one, plus WAL entries without a gap, and that no outcome
  * was guessed. It applies the entries itself, and compares every row.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
-import { countWrites } from '../../check/agreement/writes.ts';
+import { countWrites, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
-import {
-  EffectiveWal,
-  type EntryRange,
-  type EntrySpan,
-  isCertainSpan,
-  type WalEntry,
-} from '../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
+import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../../member/replay.ts';
-import { compareWals, lastWritesOf, leadsTo } from '../../state/shared-history.ts';
+import { compareWals, lastWritesOf, leadsTo, writeIn } from '../../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -56,7 +52,9 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
   }
   await tieWals(source, audit);
   const links = linkEntries(index, audit.result, audit);
-  const obstacle = links ? findObstacle(links, source, audit) : 'no WAL holds its entries without a gap';
+  const obstacle = links
+    ? findObstacle(links, source, audit)
+    : 'no WAL that is provably of its history holds the entries without a gap';
   const problem = obstacle ?? (await replayAndCompare(links!, source, audit));
   if (problem === undefined) return source;
   const message = `the result does not provably follow from ${witness?.name ?? EMPTY_NAME}: ${problem}`;
@@ -77,7 +75,13 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
   const file = source!.kind === 'live' ? witness.source : withOlderMeta(witness.source, metas);
   const isIntact = source!.kind === 'live' ? isTreeIntact : file && !(await findDamage(file, pacer));
   if (!isIntact) return `${name} is damaged: ${witness.damage}`;
-  const damage = witness.damage ?? (source!.kind === 'older' ? 'its last commit is unusable' : undefined);
+  const original = witnesses.databases.find(
+    (other) => !witness.isSealed && other.hasBadDigest && isDeepStrictEqual(other.metas?.live, metas.live),
+  );
+  const damage =
+    witness.damage ??
+    (original && `it may be a copy of ${original.name}, which fails its SHA-256`) ??
+    (source!.kind === 'older' ? 'its last commit is unusable' : undefined);
   return { ...placeState(new BoltView(file!), name), witness: { ...witness, damage } };
 }
 
@@ -98,7 +102,9 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
         ? revision === EMPTY_STORE_REVISION && isFromStart(wal)
         : isOwn
           ? !isForeign
-          : (revision === EMPTY_STORE_REVISION && !isForeign) || leadsTo(wal, lastWrites, source);
+          : (revision === EMPTY_STORE_REVISION && !isForeign) ||
+            leadsTo(wal, lastWrites, source) ||
+            (!isForeign && beginsAfterWrites(wal, source));
     if (isTied && !startsHistory(witness?.origin)) ownWals.add(one);
     const found = witness && (isTied || !isForeign) && (await findContradiction(source, one, pacer));
     if (!found) continue;
@@ -112,6 +118,16 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
   for (const { wal } of ownWals)
     for (const other of witnesses.wals)
       if (!ownWals.has(other) && compareWals(wal, other.wal) === 'same') ownWals.add(other);
+}
+
+/** Returns whether the WAL holds the last entry of a state, and no put up to there that its records could confirm. */
+function beginsAfterWrites(wal: EffectiveWal, { index, term }: PlacedState): boolean {
+  if (wal.isRestored || term === undefined || wal.termAt(index) !== term) return false;
+  for (const entry of wal.entries({ after: 0, upTo: index })) {
+    const op = writeIn(entry);
+    if (op && flatten(op).some(({ requestPut }) => requestPut)) return false;
+  }
+  return true;
 }
 
 /** Returns whether the WAL begins with an empty store. That of a restored member begins with the keys of a backup. */

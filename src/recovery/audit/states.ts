@@ -4,10 +4,9 @@ import { user as userMessage } from '../../format/proto/authpb.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { ascending, compareBytes, latin1 } from '../../bytes/memory/order.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { User } from '../../format/proto/authpb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
@@ -15,8 +14,11 @@ import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import type { PlacedState } from './case.ts';
 
+export const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
 /** The buckets that hold the state besides the keys. */
-export const ACCESS_BUCKETS = ['lease', 'auth', 'authUsers', 'authRoles'] as const;
+export const ACCESS_BUCKETS = ['lease', 'auth', ...ACCOUNT_BUCKETS] as const;
+/** Two hashes with different salts differ in almost all of their 53 characters. A damaged hash differs in few. */
+const SALTED_DIFFERENCES_MIN = 20;
 
 /** Returns the name of the first row in which the views differ. */
 export async function findDifferentRow(
@@ -41,9 +43,9 @@ function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean 
   // A member stores checkpoints only if it is configured to.
   if (bucket === 'lease') return leaseMessage.decode(a).ttl === leaseMessage.decode(b).ttl;
   if (bucket !== 'authUsers') return false;
-  // For a plain password in the WAL, each replay computes another hash. That of the audit has the lowest cost.
+  // For a plain password in the WAL, each member and each replay computes another hash.
   const [x, y] = [a, b].map((bytes) => userMessage.decode(bytes)) as [User, User];
-  const isRehashed = latin1(x.password).includes(`$0${THROWAWAY_PASSWORD_COST}$`);
+  const isRehashed = x.password.filter((byte, i) => byte !== y.password[i]).length >= SALTED_DIFFERENCES_MIN;
   return isRehashed && isDeepStrictEqual({ ...x, password: y.password }, { ...y });
 }
 

@@ -3,7 +3,7 @@ import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import { FileSource, readAt, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { ascending, compareBytes } from '../../bytes/memory/order.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, type Finding, ignoreDamage, ToolError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
@@ -12,9 +12,10 @@ import { type Metas, readMetas } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import type { Segment } from '../../format/wal/reader.ts';
-import { OpenedInput } from '../../input/input.ts';
+import type { OpenedInput } from '../../input/input.ts';
 import { listMemberFiles } from '../../input/member-files.ts';
-import { EffectiveWal, isCertainSpan } from '../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
+import { isCertainSpan } from '../../member/effective-wal.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { scanWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
@@ -53,6 +54,8 @@ export interface DatabaseWitness {
   isTreeIntact: boolean;
   /** Whether a SHA-256 confirms the file. */
   isSealed: boolean;
+  /** Whether it has a SHA-256, or a part of one, that does not confirm it. */
+  hasBadDigest: boolean;
   /** Whether a later commit than the readable ones can be hidden. */
   isOpen: boolean;
   /** Undefined if the small buckets are unreadable. */
@@ -132,6 +135,8 @@ function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
   const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
   const last = wal.spans().at(-1);
   if (wal.isEndDamaged || (last && !isCertainSpan(last))) return 'is damaged at its end';
+  // etcd writes the first records of a segment before it gives the file its name.
+  if (end.offset === 0) return 'has an empty last segment';
   if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
   if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
   return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
@@ -151,7 +156,9 @@ async function examineDatabase(
   if (sectors.count > 0) damage ??= 'it has unreadable sectors';
   const isTreeIntact = damage === undefined;
   const isSealed = isTreeIntact && digest !== undefined && (await matches(digest.result, source));
-  if (digest && !isSealed) damage ??= 'its SHA-256 does not match';
+  const hasCutDigest = length !== undefined && file.size > length && file.size < length + TRAILER_SIZE;
+  const hasBadDigest = hasCutDigest || (digest !== undefined && !isSealed);
+  if (hasBadDigest) damage ??= hasCutDigest ? 'its SHA-256 is cut off' : 'its SHA-256 does not match';
   const hasBothMetas = metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
   if (!hasBothMetas) damage ??= 'a meta page is invalid';
 
@@ -172,6 +179,7 @@ async function examineDatabase(
     damage,
     isTreeIntact,
     isSealed,
+    hasBadDigest,
     isOpen,
     schema,
     origin: schema && !member?.wal?.wal.isRestored ? originOf(schema, treeRevision) : undefined,

@@ -16,7 +16,7 @@ import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import { scanWal } from '../../member/wal-reading.ts';
 import { changedWhileRead } from '../../store/database.ts';
-import { type Origin, startsHistory } from '../../store/schema/origin.ts';
+import { isEdited, type Origin, startsHistory } from '../../store/schema/origin.ts';
 import { differentHistories } from '../pages/record-set.ts';
 import { InputDatabase } from './database.ts';
 import type { InputWal } from './merged-wal.ts';
@@ -85,7 +85,7 @@ export class RecoveryInputs implements Disposable {
     );
     const databases = this.databases.filter((one) => !derived.includes(one));
     for (const database of derived) {
-      const isRivaled = database.origin!.command === 'recover' && derived.length > 1;
+      const isRivaled = !isEdited(database.origin) && derived.length > 1;
       if (!isRivaled && !hasOldHistory(database.origin!, { databases, wals: this.wals })) continue;
       this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
     }
@@ -94,7 +94,7 @@ export class RecoveryInputs implements Disposable {
     if (other) throw differentHistories(first!.name, other.name);
   }
 
-  /** A copy of a file is no evidence for it. Of several copies, one that has a WAL is kept. */
+  /** A copy of a file is no evidence for it. The copy that has a WAL is kept. */
   async #dropCopies(pacer: Pacer): Promise<void> {
     const kept: InputDatabase[] = [];
     for (const database of this.databases.toSorted(

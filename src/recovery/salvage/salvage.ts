@@ -7,6 +7,8 @@
  * 4. `repair-history.ts` makes the history consistent.
  */
 import type { Pacer } from '../../bytes/work/pacer.ts';
+import { affectedBy } from '../../errors.ts';
+import type { PagedFile } from '../../format/bolt/page-scan.ts';
 import { canFollow, findAnchors, type Anchor } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
@@ -58,6 +60,9 @@ export interface Salvaged extends Repaired {
 
 /** Number of databases that are used. Each has up to two trees, and the WAL needs one coverage. */
 const DATABASES_MAX = COVERAGES_MAX / 2 - 1;
+
+/** Codes of the findings that a stale page causes in a tree whose pages are valid. */
+const HISTORY_CODES = new Set(['mvcc.gap', 'mvcc.history', 'mvcc.tombstone']);
 
 /** The end of the salvaged history. */
 interface HistoryEnd {
@@ -155,7 +160,7 @@ async function collect(
   let hasSkippedPage = false;
   for (const database of job.databases.slice(0, DATABASES_MAX)) {
     const paged = { source: database.lenient, pageSize: database.pageSize, pacer };
-    const { trees, by } = await treesOf(database, () => scanRoots(paged));
+    const { trees, by } = await treesOf(database, paged);
     const known = database.takeLeaves(trees[0]);
     const usedPages = known?.usedPages ?? database.newPageSet();
     // A tree without its compaction marks cannot show which records are missing, so the previous one is read too.
@@ -205,15 +210,23 @@ function lastCredibleRevision(records: readonly FoundRecord[]): number {
 
 /** Returns the trees of a file, newest first, and how the newest one was found. */
 async function treesOf(
-  { live, older, isRootCertain, damage }: InputDatabase,
-  scan: () => Promise<StateTree[]>,
+  database: InputDatabase,
+  paged: PagedFile,
 ): Promise<{ trees: StateTree[]; by: RecordOrigin['by'] }> {
-  const reachable = [
-    live && damage ? withStaleMark(live, older, damage.code === 'agreement.lost-write') : live,
-    older,
-  ].filter((tree) => tree !== undefined);
+  const { live, older, isRootCertain, damage } = database;
+  const isDisputed =
+    live !== undefined &&
+    damage !== undefined &&
+    (affectedBy(damage) === 'base' || HISTORY_CODES.has(damage.code));
+  const lacksWrites =
+    isDisputed &&
+    (damage.code === 'agreement.lost-write' ||
+      (await database.lastPosition(paged.pacer)).revision > live.revision);
+  const reachable = [live && damage ? withStaleMark(live, older, lacksWrites) : live, older].filter(
+    (tree) => tree !== undefined,
+  );
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
-  const scanned = await scan();
+  const scanned = await scanRoots(paged);
   const isNewer = !isRootCertain && (scanned[0]?.index ?? -1) > (reachable[0]?.index ?? -1);
   // The pages of an old root may have been reused, so only its small buckets are used, and only as a last resort.
   return isNewer

@@ -83,9 +83,14 @@ export function originOf(
   return origin.members.join() === idsOf(schema).join() ? origin : undefined;
 }
 
+/** Returns whether an operator has changed the state. Any other derived backup only lacks something. */
+export function isEdited(origin: Origin | undefined): boolean {
+  return origin?.command === 'edit';
+}
+
 /** Returns whether the backup differs from the state at its consistent index, so that no WAL continues it. */
 export function startsHistory(origin: Origin | undefined): boolean {
-  return origin !== undefined && (origin.command !== 'recover' || origin.changes.length > 0);
+  return origin !== undefined && (isEdited(origin) || origin.changes.length > 0);
 }
 
 /** Returns the record as lines for the operator. */

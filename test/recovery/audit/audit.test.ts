@@ -4,7 +4,8 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover, type RecoverReport } from '../../../src/ops/recover.ts';
+import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
+import { recover } from '../../../src/ops/recover.ts';
 import { filesIn } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
@@ -75,7 +76,7 @@ test('applies a WAL to a compacted backup without doubt only if it wrote the las
   const backup = await backupOf(t, own);
   for (const member of [own, other]) member.apply(...puts(3));
   await assertProven(backup, await walOf(own, 15));
-  await assertDoubted(/does not provably follow/, backup, await walOf(other, 15));
+  await assertDoubted(/nothing confirms it/, backup, await walOf(other, 15));
 });
 
 test('does not take a deletion alone as proof', async (t) => {
@@ -84,7 +85,7 @@ test('does not take a deletion alone as proof', async (t) => {
   const backup = await backupOf(t, own);
   for (const member of [own, other]) member.apply(...puts(3));
   await assertProven(backup, await walOf(own, 15));
-  await assertDoubted(/does not provably follow/, backup, await walOf(other, 15));
+  await assertDoubted(/nothing confirms it/, backup, await walOf(other, 15));
 });
 
 test('does not dismiss a backup of another history as damaged', async (t) => {

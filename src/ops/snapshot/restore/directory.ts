@@ -10,8 +10,7 @@ import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import { assertOutside } from '../../output-path.ts';
-import { describeLosses, lacksOnlyTail } from '../../recover-summary.ts';
-import type { RecoverReport } from '../../recover.ts';
+import { describeLosses, lacksOnlyTail, type RecoverReport } from '../../recover-summary.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
 /** The options of a restore that affect the recovery of its input. */

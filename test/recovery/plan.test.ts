@@ -3,26 +3,27 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { verify } from '../../../src/check/verify.ts';
-import { encodeMember } from '../../../src/format/proto/member-json.ts';
-import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import { recover, type RecoverOptions, type RecoverReport } from '../../../src/ops/recover.ts';
-import { filesIn } from '../../check/directories.ts';
-import { mapDatabase } from '../../fuzz/database-map.ts';
-import { mapSegment } from '../../fuzz/log-map.ts';
-import { put, remove } from '../../store/apply/state-machine.ts';
-import { MEMBER, sealed, text } from '../../store/database-builder.ts';
-import { liveAt, readLost, versionsIn } from '../../support/recovery-truth.ts';
-import { scratch } from '../../support/scratch.ts';
+import { verify } from '../../src/check/verify.ts';
+import { encodeMember } from '../../src/format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
+import { plainContext } from '../../src/input/context.ts';
+import type { RecoverReport } from '../../src/ops/recover-summary.ts';
+import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
+import { filesIn } from '../check/directories.ts';
+import { mapDatabase } from '../fuzz/database-map.ts';
+import { mapSegment } from '../fuzz/log-map.ts';
+import { put, remove } from '../store/apply/state-machine.ts';
+import { MEMBER, sealed, text } from '../store/database-builder.ts';
+import { liveAt, readLost, versionsIn } from '../support/recovery-truth.ts';
+import { scratch } from '../support/scratch.ts';
 import {
   databasePath,
   type Request,
   SimulatedMember,
   UNSYNCED_DISK,
   walPath,
-} from '../../support/simulated-member.ts';
-import { compact, puts, swap } from '../../support/workloads.ts';
+} from '../support/simulated-member.ts';
+import { compact, puts, swap } from '../support/workloads.ts';
 
 const PAGE_SIZE = 4096;
 
@@ -226,6 +227,7 @@ test('scans the pages if the root of bucket key holds an earlier leaf', async (t
   database.copy(database, root * PAGE_SIZE + 8, leaf * PAGE_SIZE + 8, (leaf + 1) * PAGE_SIZE);
   const { verdict, values } = await run(t, [await member.directory({ database, firstIndex: 95 })]);
   assert.deepEqual([verdict, values.size], ['PARTIAL', 105]);
+  assert.equal((await run(t, [fileOf(t, database)])).values.size, 105);
 });
 
 test('does not apply the WAL records inside a value', async (t) => {
@@ -288,4 +290,89 @@ test('takes a folder of backups, and sets aside a file that cannot be read', asy
   ]);
   assert.deepEqual([verdict, values.size], ['CONSISTENT', 6]);
   assert.match(limits.join(), /tuesday.db.gpg/);
+});
+
+test('compares the users with those of a backup at the same auth revision', async (t) => {
+  const member = await memberWith(t, { authRoleAdd: { name: 'operators' } }, ...puts(5));
+  const backup = fileOf(t, await backupOf(member));
+  member.apply(put('later', 'write'));
+  const dataDir = await member.directory({
+    database: flip(await member.commit(), 'operators'),
+    firstIndex: 6,
+  });
+  assert.match((await run(t, [dataDir, backup])).losses[0]!.message, /has other users or roles/);
+});
+
+test('does not count the end of a voter that a later learner shows to be an old copy', async (t) => {
+  const voter = await memberWith(t, ...puts(3));
+  const old = await voter.directory();
+  const learner = await SimulatedMember.open(t, 7n, await voter.commit());
+  while (learner.lastIndex < voter.lastIndex) learner.append(new Uint8Array());
+  const context = encodeMember({ ...MEMBER, id: 7n, peerUrls: ['http://10.0.0.7:2380'], isLearner: true });
+  learner.applier.apply(
+    learner.append(confChange.encode({ type: 3, nodeId: 7n, context }), ENTRY_TYPE.confChange),
+  );
+  learner.apply(put('later', 'write'));
+  const dataDir = await learner.directory({ firstIndex: voter.lastIndex + 1, clusterId: MEMBER.id + 1n });
+  const { verdict, limits } = await run(t, [old, dataDir]);
+  assert.equal(verdict, 'CONSISTENT');
+  assert.match(limits.join(), /old copies/);
+});
+
+test('does not apply a transaction on which etcd panics', async (t) => {
+  const success = [
+    { requestDeleteRange: remove('a', '\0').deleteRange },
+    { requestPut: { key: text('a'), ignoreValue: true } },
+  ];
+  const member = await memberWith(t, put('a', '1'), put('b', '1'));
+  member.append({ txn: { success } });
+  assert.deepEqual(Object.fromEntries((await run(t, [await member.directory()])).values), { a: '1', b: '1' });
+});
+
+test('names a value below the compaction that differs from its guarded write', async (t) => {
+  const member = await memberWith(
+    t,
+    ...puts(3),
+    put('before', 'unique'),
+    swap('pod', 'running', 0),
+    put('after', 'other'),
+    compact(7),
+  );
+  const dataDir = await member.directory({ database: flip(await member.commit(), 'running'), firstIndex: 5 });
+  const { verdict, named } = await run(t, [dataDir]);
+  assert.deepEqual([verdict, named], ['PARTIAL', ['pod']]);
+});
+
+test('names a key below the compaction that the WAL has deleted', async (t) => {
+  const member = await memberWith(t, ...puts(5));
+  member.misapply(remove('k3'), put('other', 'write'));
+  member.apply(put('other', 'again'), compact(8));
+  const { verdict, named } = await run(t, [await member.directory({ firstIndex: 4 })]);
+  assert.deepEqual([verdict, named], ['PARTIAL', ['k3']]);
+});
+
+test('does not take an empty last segment for a clean end', async (t) => {
+  const dataDir = withoutDatabase(await (await memberWith(t, ...puts(10))).directory({ cuts: [8] }));
+  assert.equal((await run(t, [changeWal(dataDir, (bytes) => bytes.fill(0))])).verdict, 'PARTIAL');
+});
+
+test('does not trust an altered backup whose SHA-256 is cut off', async (t) => {
+  const altered = flip(await backupOf(await memberWith(t, put('account', 'balance'))), 'balance');
+  for (const files of [[altered.subarray(0, -10)], [altered.subarray(0, -32), altered]])
+    assert.equal(
+      (
+        await run(
+          t,
+          files.map((bytes) => fileOf(t, bytes)),
+        )
+      ).verdict,
+      'PARTIAL',
+    );
+});
+
+test('reports a role that the WAL has deleted', async (t) => {
+  const member = await memberWith(t, ...puts(3), { authRoleAdd: { name: 'fired' } });
+  member.misapply({ authRoleDelete: { role: 'fired' } });
+  const { losses } = await run(t, [await member.directory({ firstIndex: 4 })]);
+  assert.match(losses[0]!.message, /lacks the change of a user or role in entry 7/);
 });

@@ -1,0 +1,51 @@
+/** Compares the users and roles of the source with the entries that have added or deleted them. */
+import { encodeString } from '../../bytes/text/go-text.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import type { AuditCase } from './case.ts';
+import type { ProvenSource } from './source.ts';
+import type { ACCOUNT_BUCKETS } from './states.ts';
+
+/** Records a loss for a user or role whose last addition or deletion is missing, as after a lost write. */
+export async function auditAccounts(audit: AuditCase, source: ProvenSource): Promise<void> {
+  const { ownWals, losses, pacer } = audit;
+  const { rows, schema, index, witness } = source;
+  const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
+  // etcd 3.4 can have applied such entries beyond its consistent index.
+  if (!wal || !witness || !schemaTraitsOf(schema).keepsBucketsCurrent || schema.alarms.length > 0) return;
+  const seen = new Set<string>();
+  let isOpenToAll = !schema.isAuthEnabled;
+  for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: index }, 'backward')) {
+    const request = v3RequestOf(entry);
+    // Before these entries, it is unknown which requests were allowed.
+    if (request?.alarm && request.alarm.alarm !== ALARM_TYPE.none) return;
+    if (request?.authEnable || request?.authDisable) isOpenToAll = false;
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const change = request && accountChangeOf(request);
+    if (!change || seen.has(`${change.bucket} ${change.name}`)) continue;
+    const { bucket, name, exists } = change;
+    seen.add(`${bucket} ${name}`);
+    const isCertain = !['', 'root'].includes(name) && (isOpenToAll || request.header?.username === 'root');
+    if (!isCertain || exists === (rows.get(bucket, encodeString(name)) !== undefined)) continue;
+    const message = `${witness.name} lacks the change of a user or role in entry ${entry.index}`;
+    return void losses.push({ kind: 'bucket', message });
+  }
+}
+
+interface AccountChange {
+  bucket: (typeof ACCOUNT_BUCKETS)[number];
+  name: string;
+  /** Whether the user or role exists afterwards. */
+  exists: boolean;
+}
+
+function accountChangeOf(request: InternalRaftRequest): AccountChange | undefined {
+  const { authUserAdd, authUserDelete, authRoleAdd, authRoleDelete } = request;
+  const user = authUserAdd ?? authUserDelete;
+  if (user) return { bucket: 'authUsers', name: user.name, exists: authUserAdd !== undefined };
+  const role = authRoleAdd?.name ?? authRoleDelete?.role;
+  return role === undefined
+    ? undefined
+    : { bucket: 'authRoles', name: role, exists: authRoleAdd !== undefined };
+}
