@@ -71,7 +71,7 @@ for (const [writer, replayers] of REPLAYS) {
         const copy = copyMember(folder, join(dataDir, 'member'), targetVersion);
         const expected = await serve(targetVersion, { dataDir: copy }, (server) => hashKv(server));
         const { revision, output } = await saveSnapshot(
-          { dataDir, output: `${copy}.db`, targetVersion },
+          { dataDir, output: `${copy}.db`, targetVersion, acceptsLoss: true },
           context,
         );
         const { hash } = await hashKV(output, { revision: 0 }, context);

@@ -179,7 +179,7 @@ const DAMAGED_RECORDS = SEGMENTS.flatMap((segment, index) => [
 ]);
 
 const MISPLACED_FILES = [
-  disaster('.snap files missing', 'none', purged, removeSnapFiles),
+  disaster('.snap files missing', 'doubt', purged, removeSnapFiles),
   disaster('middle segment missing', 'none', member, (dataDir) => rmSync(segmentsIn(dataDir)[1]!)),
   disaster('last segment missing', 'doubt', member, (dataDir) => rmSync(segmentsIn(dataDir)[2]!)),
   disaster('WAL missing', 'doubt', member, (dataDir) =>

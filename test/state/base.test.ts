@@ -98,8 +98,11 @@ for (const version of ['3.4', '3.5', '3.6', '3.7'] as const) {
 test('unwritten-root-page: uses the older meta page, also beside a purged WAL', async (t) => {
   const { member, newer } = await twoCommits(t);
   const database = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
-  for (const firstIndex of [1, 20])
-    await assertRecovers(await member.directory({ database, firstIndex }), 'older meta page', newer);
+  await assertRecovers(await member.directory({ database }), 'older meta page', newer);
+  // The purged WAL cannot confirm the older values of the damaged file.
+  const purged = await member.directory({ database, firstIndex: 20 });
+  await assert.rejects(save(purged), { code: 'recover.loss', message: /a value may be wrong/ });
+  assert.deepEqual(contentOf(readFileSync((await save(purged, true)).output)), contentOf(newer));
   await assert.rejects(save(await member.directory({ database, firstIndex: 25 })), { code: 'bolt.page.id' });
 });
 
@@ -117,10 +120,7 @@ test('old-directory-copied-over-newer: restores the old state', async (t) => {
   cpSync(await member.directory({ database: older, lastIndex: 22 }), dataDir, { recursive: true });
   await assert.rejects(save(dataDir), { code: 'recover.loss' });
   assert.deepEqual(contentOf(readFileSync((await save(dataDir, true)).output)), contentOf(older));
-  assert.match(
-    await adviceFor(dataDir),
-    /revision 21 is recoverable in part .*writes after revision 21 may be lost/,
-  );
+  assert.match(await adviceFor(dataDir), /recoverable in part .*5 WAL entries are lost, first entry 23/);
 });
 
 test('skips a damaged segment only if the database has applied all of it', async (t) => {
@@ -222,8 +222,11 @@ test('wal-of-another-cluster: exits 4 unless --ignore-cluster-id is given', asyn
     assert.equal(exitCode, 4, stderr);
     assert.match(stderr, /--ignore-cluster-id/);
   }
-  for (const args of offline)
-    assert.match(runProgram([...args, '--ignore-cluster-id']).stdout, /can mix the data of two clusters/);
+  for (const args of offline) {
+    assert.match(runProgram([...args, '--ignore-cluster-id']).stderr, /--accept-loss/);
+    const { stdout } = runProgram([...args, '--ignore-cluster-id', '--accept-loss']);
+    assert.match(stdout, /can mix the data of two clusters/);
+  }
   await (await serveAt(dataDir, { isClusterIdIgnored: true })).server.stop(1000);
 });
 
@@ -250,7 +253,7 @@ test('every command that relies on a directory reports a changed value', async (
     assert.match(stdout + stderr, /at revision 32 differs from entry 33/, args.join(' '));
   }
   // A restore takes the value from the WAL.
-  const { stdout } = runProgram(['snapshot', 'restore', dataDir, '--data-dir', output]);
+  const { stdout } = runProgram(['snapshot', 'restore', dataDir, '--data-dir', output, '--accept-loss']);
   assert.match(stdout, /at revision 32 differs from entry 33/);
   assert.equal(runProgram(['kv', 'get', output, 'a']).stdout, 'a\nright\n');
 });
@@ -306,7 +309,7 @@ test('the planner of recover chooses the same base for one member', async (t) =>
     'empty database': await member.directory({ database: Buffer.alloc(0) }),
   };
   for (const [kind, dataDir] of Object.entries(directories)) {
-    const saved = await save(dataDir);
+    const saved = await save(dataDir, true);
     const { base, revision } = await recover([dataDir], {}, plainContext());
     assert.deepEqual([saved.base, base.kind], [kind, kind]);
     assert.deepEqual([base.index, revision], [saved.from, saved.revision]);

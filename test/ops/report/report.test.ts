@@ -190,9 +190,11 @@ test('marks a damaged page and names the next command', async () => {
 test('writes a report for truncated, empty and foreign files', async () => {
   const backup = readFileSync(AFTER);
   const cut = [0, 100, 2 * PAGE, 80 * PAGE + 7].map((size) => backup.subarray(0, size));
-  for (const bytes of [...cut, gzipSync(backup).subarray(0, 20), Buffer.alloc(5 * PAGE, 'text ')]) {
+  const foreign = Buffer.alloc(5 * PAGE, 'text ');
+  for (const bytes of [...cut, gzipSync(backup).subarray(0, 20), foreign]) {
     const html = await htmlOf(fileOf(bytes), { other: AFTER });
-    assert.match(html, /<main><div class="verdict damage">.*<ul class="findings"><li>/);
+    const tone = bytes === foreign ? 'failed' : 'damage';
+    assert.match(html, new RegExp(`<main><div class="verdict ${tone}">.*<ul class="findings"><li>`));
     assert.doesNotMatch(html, /NaN|undefined|Infinity/);
   }
 });

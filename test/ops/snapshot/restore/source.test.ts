@@ -126,13 +126,17 @@ describe('damage that the digest does not show', () => {
     for (const code of codes) assert.match(code, /^(bolt\.page\.bounds|backup\.size)$/);
   });
 
-  test('is repaired from the older meta page if that loses nothing', async (t) => {
+  test('is repaired from the older meta page if the loss is accepted', async (t) => {
     for (const [bucket, key] of [
       ['lease', Buffer.alloc(8)],
       ['members', Buffer.from('1')],
     ] as const) {
       const path = await edited(t, (tx) => tx.ensureBucket(Buffer.from(bucket)).put(key, Buffer.from('{')));
-      const options = { target: { dataDir: join(path, '../data') }, isHashCheckSkipped: true };
+      const options = {
+        target: { dataDir: join(path, '../data') },
+        isHashCheckSkipped: true,
+        acceptsLoss: true,
+      };
       const { notes, warnings } = await restoreSnapshot(path, options, plainContext());
       assert.match(notes[0]!, /older meta page/);
       assert.match(warnings[0]!, /is damaged/);
