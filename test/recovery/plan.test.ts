@@ -333,12 +333,12 @@ test('names a value below the compaction that differs from its guarded write', a
   const member = await memberWith(
     t,
     ...puts(3),
-    put('before', 'unique'),
+    swap('before', 'unique', 0),
     swap('pod', 'running', 0),
     put('after', 'other'),
     compact(7),
   );
-  const dataDir = await member.directory({ database: flip(await member.commit(), 'running'), firstIndex: 5 });
+  const dataDir = await member.directory({ database: flip(await member.commit(), 'running'), firstIndex: 6 });
   const { verdict, named } = await run(t, [dataDir]);
   assert.deepEqual([verdict, named], ['PARTIAL', ['pod']]);
 });
