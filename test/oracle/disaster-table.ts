@@ -27,6 +27,10 @@ const DOCUMENT = join(projectRoot(), 'docs', 'recovery', 'README.md');
 const README = join(projectRoot(), 'README.md');
 const TABLE = /^\| disaster \|.*\n(?:\|.*\n)*/m;
 
+/** The table counts values. Behind a gap in the WAL, a key has its value at another revision. */
+const withoutRevision = (identity: string): string =>
+  JSON.stringify((JSON.parse(identity) as unknown[]).toSpliced(1, 1));
+
 /** One way to get a running etcd. It returns the keys of that etcd, or throws `OracleError`. */
 type Attempt = () => Promise<Set<string>>;
 
@@ -83,7 +87,7 @@ async function bestOf(attempts: Attempt[], truth: Set<string>): Promise<string> 
   const counts = [0];
   for (const attempt of attempts) {
     try {
-      counts.push([...(await attempt())].filter((key) => truth.has(key)).length);
+      counts.push([...(await attempt())].filter((key) => truth.has(withoutRevision(key))).length);
     } catch (error) {
       if (!(error instanceof OracleError)) throw error;
     }
@@ -99,7 +103,7 @@ try {
   for (const disaster of DISASTERS) {
     const site = new Site(originals, join(folder, 'site'));
     const inputs = await disaster.make(site);
-    const truth = new Set([...liveAt(site.history).values()].map(identityOf));
+    const truth = new Set([...liveAt(site.history).values()].map(identityOf).map(withoutRevision));
     const row = [disaster.name, String(truth.size)];
     // EIO is injected into this process only.
     for (const attemptsOf of Object.values(TOOLS))
