@@ -110,7 +110,7 @@ test('proposes the members of both the backup and a directory that knows nothing
     await assert.rejects(
       rehearse(t, backup, { isHashCheckSkipped: true, oldDataDirs: [dataDir] }),
       (error: ToolError) => {
-        const { command = '' } = error.steps![0]!;
+        const { command } = error.steps![0]!;
         return [MEMBER.peerUrls[0]!, 'http://h7:2380'].every((url) => command.includes(url));
       },
     );
