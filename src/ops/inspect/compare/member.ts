@@ -76,6 +76,10 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
   const cluster = stored && (await readFinalCluster(stored.schema, files, pacer));
+  // A removal among the last entries may never have been committed, so its member still counts.
+  const hasTail = (facts.logLastIndex ?? 0) > Math.max(facts.logCommit ?? 0, consistentIndex ?? 0);
+  const mayRemain = members.filter(({ id }) => hasTail && cluster?.removedMembers.includes(id));
+  const voters = [...(cluster?.members ?? []), ...mayRemain];
   return {
     path,
     kind,
@@ -88,7 +92,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     clusterId,
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
-    voterIds: cluster?.members.flatMap(({ id, isLearner }) => (isLearner ? [] : id)) ?? [],
+    voterIds: [...new Set(voters.flatMap(({ id, isLearner }) => (isLearner ? [] : id)))],
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
     applied,
