@@ -5,7 +5,7 @@ import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.t
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AuditCase } from './case.ts';
 import type { ProvenSource } from './source.ts';
-import type { ACCOUNT_BUCKETS } from './states.ts';
+import type { ACCOUNT_BUCKETS } from '../../state/comparison.ts';
 
 /** Records a loss for a user or role whose last addition or deletion is missing, as after a lost write. */
 export async function auditAccounts(audit: AuditCase, source: ProvenSource): Promise<void> {

@@ -20,7 +20,7 @@ import { type AuditCase, type PlacedState, placeState, type RecoveryClaim } from
 import { auditDatabases } from './databases.ts';
 import { auditEnd } from './end.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
-import { ACCOUNT_BUCKETS } from './states.ts';
+import { ACCOUNT_BUCKETS } from '../../state/comparison.ts';
 import { auditValues } from './values.ts';
 import { type MemberWitness, Witnesses } from './witnesses.ts';
 

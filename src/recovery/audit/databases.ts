@@ -12,7 +12,7 @@ import { describeUnused, isEdited, startsHistory } from '../../store/schema/orig
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
 import { isFromStart, type ProvenSource } from './source.ts';
-import { ACCESS_BUCKETS, ACCOUNT_BUCKETS, findConflictingKeys, findDifferentRow } from './states.ts';
+import { ACCESS_BUCKETS, ACCOUNT_BUCKETS, findConflictingKeys, findDifferentRow } from '../../state/comparison.ts';
 import type { DatabaseWitness, WalWitness } from './witnesses.ts';
 
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */

@@ -1,18 +1,18 @@
 /** Compares two undamaged states, of which one may be compacted beyond the other. */
 import { isDeepStrictEqual } from 'node:util';
-import { user as userMessage } from '../../format/proto/authpb.ts';
-import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { ascending, compareBytes, latin1 } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
-import type { User } from '../../format/proto/authpb.ts';
-import { keyValue } from '../../format/proto/mvccpb.ts';
-import type { BackendView, Pair } from '../../store/backend/backend.ts';
-import { AtRevision } from '../../store/mvcc/at-revision.ts';
-import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
-import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
-import type { BucketName } from '../../store/schema/buckets.ts';
-import type { PlacedState } from './case.ts';
+import { user as userMessage } from '../format/proto/authpb.ts';
+import { lease as leaseMessage } from '../format/proto/leasepb.ts';
+import type { Disk } from '../bytes/disk/disk.ts';
+import { ascending, compareBytes, latin1 } from '../bytes/memory/order.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
+import type { User } from '../format/proto/authpb.ts';
+import { keyValue } from '../format/proto/mvccpb.ts';
+import type { BackendView, Pair } from '../store/backend/backend.ts';
+import { AtRevision } from '../store/mvcc/at-revision.ts';
+import { KeyDirectory } from '../store/mvcc/key-directory.ts';
+import type { KeyEntry } from '../store/mvcc/key-entry.ts';
+import type { BucketName } from '../store/schema/buckets.ts';
+import type { PlacedState } from '../recovery/audit/case.ts';
 
 export const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
 /** The buckets that hold the state besides the keys. */
