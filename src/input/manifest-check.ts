@@ -45,12 +45,15 @@ export async function checkBundle(
   return manifest;
 }
 
-/** Returns the manifest at `path`. Reports an invalid one, and ignores that of another program. Throws `io.` errors. */
+/** Returns the manifest at `path`. Reports an invalid one, and notes that of another program. Throws `io.` errors. */
 function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   using source = openFile(path);
   // An oversized manifest is cut off one byte after the limit, so it remains invalid.
   const bytes = readAt(source, 0, Math.min(source.size, MANIFEST_SIZE_MAX + 1));
-  if (isForeign(bytes)) return undefined;
+  if (isForeign(bytes)) {
+    const message = `${MANIFEST_NAME} is not that of a bundle, so the files were not compared with it`;
+    return void sink({ code: 'bundle.manifest', severity: 'note', where: { file: MANIFEST_NAME }, message });
+  }
   try {
     return decodeManifest(bytes);
   } catch (error) {

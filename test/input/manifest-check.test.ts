@@ -124,11 +124,11 @@ test('bundle-two-verdicts: accepts an intact bundle of a database file', async (
   assert.deepEqual([verdict, kind], ['GOOD', 'database']);
 });
 
-test('ignores the manifest.json of another program, and reports one that is not JSON', async (t) => {
+test('notes the manifest.json of another program, and reports one that is not JSON', async (t) => {
   const path = join(scratch(t), 'b.tar');
   const backup = readFileSync(fixture('snap/snap-3.6.db'));
   for (const [text, verdict] of [
-    ['{"files":[]}', 'GOOD'],
+    ['{"files":[]}', 'GOOD with notes'],
     ['{"format', 'DAMAGED'],
   ] as const) {
     writeFileSync(path, tarOf({ [MANIFEST_NAME]: Buffer.from(text), 'b.db': backup }));

@@ -107,7 +107,11 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       { ...input, name: source, acceptsDamage, opened, madeWith, madeAt },
       context,
     );
-    if (container === 'db.gz') assertNothingLost(contents.manifest, source);
+    if (container === 'db.gz') {
+      // Only a manifest can pass on damage that the database itself does not show.
+      opened?.assertSound();
+      assertNothingLost(contents.manifest, source);
+    }
     const fingerprint = fingerprintOf(contents.input);
     const files = filesOf(contents, container, context);
     const content = {
