@@ -18,6 +18,7 @@ import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { describePeers } from '../../member/membership.ts';
 import { recognise } from '../../member/paths.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
 import { isEdited, originOf } from '../../store/schema/origin.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
@@ -231,7 +232,8 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   const { revision } = facts;
   const origin = originOf(facts.state, revision);
   const editedCount = isEdited(origin) ? origin!.changes.length : 0;
-  const bump = await planBump(amount, { revision, editedCount, original, oldDataDirs }, context);
+  const rows = new BoltView(database.source);
+  const bump = await planBump(amount, { revision, rows, editedCount, original, oldDataDirs }, context);
   const edits = planEdits(cluster, facts, { target: targetVersion, bump });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const job: DatabaseJob = { database, facts, edits: edits.edits, layout, pacer };

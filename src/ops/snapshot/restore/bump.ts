@@ -3,7 +3,7 @@
  * highest revision that any input knows.
  */
 import type { Source } from '../../../bytes/disk/source.ts';
-import { latin1 } from '../../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
 import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
@@ -12,8 +12,11 @@ import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { isDataError, openBase } from '../../../state/base.ts';
+import type { BackendView } from '../../../store/backend/backend.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
+import { openDatabase } from '../../../store/database.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../../store/mvcc/newest-revision.ts';
+import { REVISION_SIZE } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
@@ -28,7 +31,7 @@ export interface OldRevision {
   revision: number;
   /** Whether the cluster may have had a bump that the input does not show. */
   isLowerBound: boolean;
-  /** Whether the reason for that is not damage: the input is empty, or ends before the backup. */
+  /** Whether the reason for that is not damage: the input is empty, ends before the backup, or is unrelated to it. */
   isOutdated?: boolean;
 }
 
@@ -44,6 +47,8 @@ export interface Bump {
 interface BumpInputs {
   /** Revision of the backup. */
   revision: number;
+  /** Rows of the backup. */
+  rows: BackendView;
   /** Number of revisions that an edit may have added to the backup, by which it is ahead of every member. */
   editedCount?: number;
   /** The input from which the backup was recovered, if it can hold later revisions. */
@@ -54,17 +59,17 @@ interface BumpInputs {
 /** Computes the bump. Throws if an old directory is missing, is not etcd's, or is in use. */
 export async function planBump(
   bump: number | 'auto',
-  { revision, editedCount = 0, original, oldDataDirs = [] }: BumpInputs,
+  { revision, rows, editedCount = 0, original, oldDataDirs = [] }: BumpInputs,
   context: Context,
 ): Promise<Bump | undefined> {
   if (bump === 0) return undefined;
   const old: OldRevision[] = [];
   if (bump === 'auto') {
     if (original) old.push(await readOldRevision(original));
-    const given: OldRevision[] = [];
-    for (const path of oldDataDirs) given.push(await readOldDirectory(path, context));
-    const isReached = given.some((one) => one.revision >= revision - editedCount);
-    old.push(...given.map((one) => markOutdated(one, isReached)));
+    const given: OldDirectory[] = [];
+    for (const path of oldDataDirs) given.push(await readOldDirectory(path, rows, context));
+    const isReached = given.some((one) => one.isRelated && one.old.revision >= revision - editedCount);
+    old.push(...given.map((one) => markOutdated(one.old, isReached)));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
@@ -74,7 +79,7 @@ export async function planBump(
 
 /**
  * Marks an input that does not show how far the cluster got. etcd recreates a lost directory with the same ids, so only
- * a revision that reaches the backup is evidence. One lagging member among several inputs is normal.
+ * a history that has passed through the backup is evidence. One lagging member among several inputs is normal.
  */
 function markOutdated(old: OldRevision, isBackupReached: boolean): OldRevision {
   const isEvidence = isBackupReached && old.revision > EMPTY_STORE_REVISION;
@@ -92,14 +97,40 @@ function revisionAbove(revision: number, old: readonly OldRevision[]): number {
   return followsClock && fromClock > highest ? fromClock : highest + BUMP_MARGIN;
 }
 
-async function readOldDirectory(path: string, context: Context): Promise<OldRevision> {
+interface OldDirectory {
+  old: OldRevision;
+  /** Whether anything shows that etcd has not recreated it: a bump, or a record of the backup. */
+  isRelated: boolean;
+}
+
+async function readOldDirectory(path: string, backup: BackendView, context: Context): Promise<OldDirectory> {
   using input = await openDamagedInput(path, {}, context);
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
   if (input.isLocked())
     throw new RefusedError('lock.held', `cannot read the last revision of ${path}: etcd is running on it`, {
       hint: 'stop etcd on every host first',
     });
-  return await input.withDisplayPaths(readOldRevision(input));
+  const old = await input.withDisplayPaths(readOldRevision(input));
+  const pacer = new Pacer({ signal: context.signal });
+  return { old, isRelated: old.revision > BUMP_MARGIN || (await sharesRecord(input, backup, pacer)) };
+}
+
+/** Returns whether the oldest put that both have at one revision is the same. A database that is lost cannot object. */
+async function sharesRecord({ files }: OpenedInput, backup: BackendView, pacer: Pacer): Promise<boolean> {
+  try {
+    using database = openDatabase(files.database);
+    let isEmpty = true;
+    for (const { key, value } of new BoltView(database.source).scan('key')) {
+      isEmpty = false;
+      const other = key.length === REVISION_SIZE ? backup.get('key', key) : undefined;
+      if (other) return compareBytes(value, other) === 0;
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+    return isEmpty;
+  } catch (error) {
+    if (!isDataError(error)) throw error;
+    return true;
+  }
 }
 
 /** Trusts only an undamaged input. A recovery finds what is left of any other. */

@@ -1,17 +1,21 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../../src/bytes/disk/lock.ts';
+import { MemorySource } from '../../../../src/bytes/disk/source.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import { hashKV } from '../../../../src/ops/inspect/hashkv.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../../src/ops/snapshot/restore/bump.ts';
+import { BoltView } from '../../../../src/store/backend/bolt-view.ts';
+import { memberOf } from '../../../check/directories.ts';
 import { readDatabaseRows } from '../../../support/database-rows.ts';
 import { hastyDisk } from '../../../support/faulty-disk.ts';
 import { fixture, readFixture, unpacked } from '../../../support/fixtures.ts';
 import { scratch } from '../../../support/scratch.ts';
-import { SimulatedMember } from '../../../support/simulated-member.ts';
+import { puts } from '../../../support/workloads.ts';
+import { databasePath, SimulatedMember } from '../../../support/simulated-member.ts';
 
 /** Returns a data directory whose database is about 15 revisions behind its WAL, which reaches revision 25. */
 function oldDataDir(): string {
@@ -19,13 +23,16 @@ function oldDataDir(): string {
   return join(folder, readdirSync(folder)[0]!);
 }
 
-function auto(revision: number, dir = oldDataDir()): Promise<Bump | undefined> {
-  return planBump('auto', { revision, oldDataDirs: [dir] }, plainContext());
+/** Returns the rows of a backup that the directory descends from. */
+const rowsOf = (dir: string): BoltView => new BoltView(new MemorySource(readFileSync(databasePath(dir))));
+
+function auto(revision: number, dir = oldDataDir(), rows = rowsOf(oldDataDir())): Promise<Bump | undefined> {
+  return planBump('auto', { revision, rows, oldDataDirs: [dir] }, plainContext());
 }
 
 describe('a bump by number', () => {
   test('adds to the revision of the snapshot', async () => {
-    const options = { revision: 19 };
+    const options = { revision: 19, rows: rowsOf(oldDataDir()) };
     assert.equal(await planBump(0, options, plainContext()), undefined);
     assert.deepEqual(await planBump(1000, options, plainContext()), {
       amount: 1000,
@@ -60,11 +67,19 @@ describe('a bump from an old data directory', () => {
   });
 
   test('is at least the margin', async () => {
-    const inputs = { revision: 5000, editedCount: 5000, oldDataDirs: [oldDataDir()] };
+    const inputs = {
+      revision: 5000,
+      rows: rowsOf(oldDataDir()),
+      editedCount: 5000,
+      oldDataDirs: [oldDataDir()],
+    };
     const bump = (await planBump('auto', inputs, plainContext()))!;
     assert.equal(bump.amount, BUMP_MARGIN);
     assert.equal(bump.newRevision, 5000 + BUMP_MARGIN);
   });
+
+  /** Returns the directory from which the backup of the fixtures was saved. */
+  const source = (): string => dirname(memberOf('3.6'));
 
   /** Restores the backup of the fixtures, and returns the new directory with its revision. */
   async function restore(
@@ -82,17 +97,16 @@ describe('a bump from an old data directory', () => {
   }
 
   test('exceeds an earlier restore of the same backup, among several directories', async (t) => {
-    const [first, revision] = await restore(t, { oldDataDirs: [oldDataDir()] });
-    assert.equal((await restore(t, { oldDataDirs: [oldDataDir(), first, oldDataDir()] }))[1], revision + 1e9);
+    const [first, revision] = await restore(t, { oldDataDirs: [source()] });
+    assert.equal((await restore(t, { oldDataDirs: [source(), first, source()] }))[1], revision + 1e9);
   });
 
   test('exceeds the end of an input that is restored to an earlier point', async (t) => {
     assert.equal((await restore(t, { bump: 'auto', until: { revision: 15 } }))[1], 19 + 1e9);
   });
 
-  const database = (dir: string): string => join(dir, 'member/snap/db');
   const zeroMetas = (dir: string): void =>
-    writeFileSync(database(dir), readFileSync(database(dir)).fill(0, 0, 8192));
+    writeFileSync(databasePath(dir), readFileSync(databasePath(dir)).fill(0, 0, 8192));
 
   test('finds an earlier bump in a damaged directory', async (t) => {
     for (const damage of [zeroMetas, (dir: string) => rmSync(join(dir, 'member/wal'), { recursive: true })]) {
@@ -104,8 +118,8 @@ describe('a bump from an old data directory', () => {
 
   test('exceeds an earlier bump that a lost or replaced database hides', async (t) => {
     t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 0) });
-    const replaced = (dir: string): void => writeFileSync(database(dir), readFixture('snap/snap-3.6.db'));
-    for (const damage of [replaced, (dir: string) => rmSync(database(dir))]) {
+    const replaced = (dir: string): void => writeFileSync(databasePath(dir), readFixture('snap/snap-3.6.db'));
+    for (const damage of [replaced, (dir: string) => rmSync(databasePath(dir))]) {
       const [dir, revision] = await restore(t, { bump: 'auto' });
       damage(dir);
       const { newRevision, old } = (await auto(19, dir))!;
@@ -126,8 +140,18 @@ describe('a bump from an old data directory', () => {
     const followsClock = async (...oldDataDirs: string[]): Promise<boolean> =>
       (await restore(t, { oldDataDirs }))[1] > 1e15;
     assert.equal(await followsClock(behind), true);
-    assert.equal(await followsClock(fresh, oldDataDir()), true);
-    assert.equal(await followsClock(behind, oldDataDir()), false);
+    assert.equal(await followsClock(fresh, source()), true);
+    assert.equal(await followsClock(behind, source()), false);
+  });
+
+  test('follows the clock if a recreated directory has passed the backup', async (t) => {
+    const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+    lost.apply(write, write);
+    const rows = rowsOf(await lost.directory());
+    for (const member of [lost, recreated]) member.apply(...puts(5));
+    const isOutdated = async (member: SimulatedMember): Promise<boolean | undefined> =>
+      (await auto(3, await member.directory(), rows))!.old[0]!.isOutdated;
+    assert.deepEqual([await isOutdated(lost), await isOutdated(recreated)], [undefined, true]);
   });
 
   test('trusts a directory with a pending database from the leader', async (t) => {
@@ -148,7 +172,7 @@ describe('a bump from an old data directory', () => {
     await assert.rejects(auto(19, join(scratch(t), 'none')), { code: 'io.not-found' });
     await assert.rejects(auto(19, scratch(t)), { code: 'kind.unknown' });
     const [dir] = await restore(t, { bump: 'auto' });
-    const lock = await lockExclusive(database(dir), { timeoutMs: 10_000 });
+    const lock = await lockExclusive(databasePath(dir), { timeoutMs: 10_000 });
     await assert.rejects(auto(19, dir), { code: 'lock.held' }).finally(() => lock.release());
   });
 });
