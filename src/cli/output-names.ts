@@ -1,6 +1,7 @@
 /** Applies the names of a command's outputs before the command runs. */
-import { fstatSync } from 'node:fs';
+import { fstatSync, statSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { isFile } from '../bytes/disk/directory.ts';
 import { UsageError } from '../errors.ts';
 import { assertOutputName, formOf, type OutputKind } from '../ops/output-name.ts';
 import { withStdoutReserved } from './output.ts';
@@ -19,7 +20,11 @@ export interface NamedOutput {
  * Throws `UsageError` for a name that its output cannot follow, and otherwise calls `run`. If an output is standard
  * output, the report of `run` goes to standard error.
  */
-export function withOutputs<T>(outputs: readonly NamedOutput[], run: () => Promise<T>): Promise<T> {
+export function withOutputs<T>(
+  outputs: readonly NamedOutput[],
+  operands: readonly string[],
+  run: () => Promise<T>,
+): Promise<T> {
   for (const { name, kind, label } of outputs) assertOutputName(name, kind, label);
   const piped = outputs.find(({ name }) => formOf(name) === 'stdout');
   if (!piped) return run();
@@ -33,6 +38,16 @@ export function withOutputs<T>(outputs: readonly NamedOutput[], run: () => Promi
       hint: 'remove 2>&1, which would mix the report into the data',
     });
   }
+  const input = operands.find((operand) => operand !== piped.name && isStdout(operand));
+  if (input !== undefined) {
+    throw new UsageError(
+      'usage.arguments',
+      `${piped.label} cannot write to stdout: it is the input ${input}`,
+      {
+        hint: 'redirect stdout to a new file',
+      },
+    );
+  }
   return withStdoutReserved(run);
 }
 
@@ -40,4 +55,11 @@ export function withOutputs<T>(outputs: readonly NamedOutput[], run: () => Promi
 function isSharedWithStderr(): boolean {
   const [out, error] = [fstatSync(STDOUT, { bigint: true }), fstatSync(STDERR, { bigint: true })];
   return !out.isCharacterDevice() && out.ino !== 0n && out.dev === error.dev && out.ino === error.ino;
+}
+
+/** Returns whether stdout is redirected to the file at `path`. */
+function isStdout(path: string): boolean {
+  if (!isFile(path)) return false;
+  const [out, file] = [fstatSync(STDOUT, { bigint: true }), statSync(path, { bigint: true })];
+  return out.dev === file.dev && out.ino === file.ino;
 }

@@ -103,7 +103,7 @@ async function runCommand(
   const outputs = outputsOf(command, flags);
   const ending = await (outputs.length === 0
     ? start()
-    : (await import('./output-names.ts')).withOutputs(outputs, start));
+    : (await import('./output-names.ts')).withOutputs(outputs, line.operands, start));
   endOutput();
   return codeOf(ending ?? 'good', style, { command });
 }

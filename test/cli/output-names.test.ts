@@ -163,6 +163,14 @@ test('only ctl replaces an existing gzip file', async (t) => {
   assert.ok(gunzipSync(readFileSync(join(cwd, 'out.gz'))).equals(BACKUP));
 });
 
+test('refuses to append to its input', () => {
+  const cwd = scratch({ after });
+  writeFileSync(join(cwd, 'in.db'), BACKUP);
+  const line = `${argument(process.execPath)} ${argument(BIN)} recover in.db -o - >> in.db`;
+  assert.equal(spawnSync('sh', ['-c', line], { cwd }).status, 2);
+  assert.ok(readFileSync(join(cwd, 'in.db')).equals(BACKUP));
+});
+
 test('fails if the reader has closed stdout, or if stderr goes there too', () => {
   const cwd = scratch({ after });
   for (const command of ['db map', 'bundle create']) {

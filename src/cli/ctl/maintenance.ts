@@ -119,7 +119,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     async run(call) {
       const { withOutputs } = await import('../output-names.ts');
       const name = call.operands[0]!;
-      await withOutputs([{ name, kind: 'stream', label: 'snapshot save' }], () => saveBackup(call, name));
+      await withOutputs([{ name, kind: 'stream', label: 'snapshot save' }], [], () => saveBackup(call, name));
     },
   }),
   defineCtlCommand({
