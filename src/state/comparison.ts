@@ -7,18 +7,41 @@ import { ascending, compareBytes, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import type { User } from '../format/proto/authpb.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
+import { schemaOfView } from '../member/schema-reader.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
+import { Overlay } from '../store/backend/overlay.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { KeyDirectory } from '../store/mvcc/key-directory.ts';
 import type { KeyEntry } from '../store/mvcc/key-entry.ts';
+import { EMPTY_STORE_REVISION, findNewestRevision } from '../store/mvcc/newest-revision.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
 import type { BucketName } from '../store/schema/buckets.ts';
-import type { PlacedState } from '../recovery/audit/case.ts';
+import type { SchemaState } from '../store/schema/state.ts';
 
 export const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
 /** The buckets that hold the state besides the keys. */
 export const ACCESS_BUCKETS = ['lease', 'auth', ...ACCOUNT_BUCKETS] as const;
 /** Two hashes with different salts differ in almost all of their 53 characters. A damaged hash differs in few. */
 const SALTED_DIFFERENCES_MIN = 20;
+
+/** A state, with its position as its own rows show it. */
+export interface PlacedState {
+  rows: BackendView;
+  schema: SchemaState;
+  revision: number;
+  /** Revision of the last compaction, or −1. */
+  compactRevision: number;
+  index: number;
+  term: number | undefined;
+}
+
+/** Reads the position of a state. `name` is used in messages. */
+export function placeState(rows: BackendView, name: string): PlacedState {
+  const schema = schemaOfView(rows, name, () => {});
+  const { compactRevision } = new MvccStore(new Overlay(rows));
+  const revision = findNewestRevision(rows, Math.max(EMPTY_STORE_REVISION, compactRevision));
+  return { rows, schema, revision, compactRevision, index: schema.consistentIndex ?? 0, term: schema.term };
+}
 
 /** Returns the name of the first row in which the views differ. */
 export async function findDifferentRow(

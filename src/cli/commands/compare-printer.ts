@@ -99,6 +99,7 @@ function agreementText({ revision, compactRevision, isAsServed, groups, leftOut 
 
 function conflictText({ members, kind }: Conflict): string {
   if (kind === 'entries') return line('differ', `${listed(members)} have committed different entries`);
+  if (kind === 'access') return line('differ', `${listed(members)} have different leases, users or roles`);
   const positions = members.map(
     ({ path, revision, applied }) => `${path} has revision ${revision} at entry ${applied!.index}`,
   );

@@ -70,7 +70,7 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
       completeness: undefined,
     };
   }
-  const conflicts = await findConflicts(members, inputs);
+  const conflicts = await findConflicts(members, inputs, open);
   const agreement = await findAgreement(members, conflicts, open, context);
   const isForked = conflicts.some(({ kind }) => kind === 'entries');
   const ranking = rankMembers(members, agreement, { isForked });

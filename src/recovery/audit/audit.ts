@@ -16,11 +16,11 @@ import { resolveUntil, type Until } from '../../state/until.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAccounts } from './accounts.ts';
-import { type AuditCase, type PlacedState, placeState, type RecoveryClaim } from './case.ts';
+import type { AuditCase, RecoveryClaim } from './case.ts';
 import { auditDatabases } from './databases.ts';
 import { auditEnd } from './end.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
-import { ACCOUNT_BUCKETS } from '../../state/comparison.ts';
+import { ACCOUNT_BUCKETS, type PlacedState, placeState } from '../../state/comparison.ts';
 import { auditValues } from './values.ts';
 import { type MemberWitness, Witnesses } from './witnesses.ts';
 

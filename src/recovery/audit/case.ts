@@ -4,15 +4,11 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import { checkAgreement } from '../../check/agreement.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
 import { isCertainSpan } from '../../member/effective-wal.ts';
-import { schemaOfView } from '../../member/schema-reader.ts';
 import type { BaseKind } from '../../state/base.ts';
+import type { PlacedState } from '../../state/comparison.ts';
 import type { AffectedKey, Loss } from '../../state/losses.ts';
 import type { Until } from '../../state/until.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
-import { EMPTY_STORE_REVISION, findNewestRevision } from '../../store/mvcc/newest-revision.ts';
-import { MvccStore } from '../../store/mvcc/store.ts';
-import type { SchemaState } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
 import type { Witnesses } from './witnesses.ts';
 import { type WalWitness } from './witnesses.ts';
@@ -32,17 +28,6 @@ export interface RecoveryClaim {
   targetVersion?: Version | undefined;
 }
 
-/** A state, with its position as its own rows show it. */
-export interface PlacedState {
-  rows: BackendView;
-  schema: SchemaState;
-  revision: number;
-  /** Revision of the last compaction, or −1. */
-  compactRevision: number;
-  index: number;
-  term: number | undefined;
-}
-
 export interface AuditCase {
   claim: RecoveryClaim;
   result: PlacedState;
@@ -58,14 +43,6 @@ export interface AuditCase {
   guessedIndex?: number | undefined;
   pacer: Pacer;
   disk: Disk;
-}
-
-/** Reads the position of a state. `name` is used in messages. */
-export function placeState(rows: BackendView, name: string): PlacedState {
-  const schema = schemaOfView(rows, name, () => {});
-  const { compactRevision } = new MvccStore(new Overlay(rows));
-  const revision = findNewestRevision(rows, Math.max(EMPTY_STORE_REVISION, compactRevision));
-  return { rows, schema, revision, compactRevision, index: schema.consistentIndex ?? 0, term: schema.term };
 }
 
 /** Returns the first contradiction between a state and a WAL that holds its last entry. */

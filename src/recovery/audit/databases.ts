@@ -10,9 +10,16 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
+import { type AuditCase, findContradiction } from './case.ts';
 import { isFromStart, type ProvenSource } from './source.ts';
-import { ACCESS_BUCKETS, ACCOUNT_BUCKETS, findConflictingKeys, findDifferentRow } from '../../state/comparison.ts';
+import {
+  ACCESS_BUCKETS,
+  ACCOUNT_BUCKETS,
+  findConflictingKeys,
+  findDifferentRow,
+  type PlacedState,
+  placeState,
+} from '../../state/comparison.ts';
 import type { DatabaseWitness, WalWitness } from './witnesses.ts';
 
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */

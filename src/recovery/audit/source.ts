@@ -22,8 +22,8 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, findContradiction, type PlacedState, placeState } from './case.ts';
-import { ACCESS_BUCKETS, findDifferentRow } from '../../state/comparison.ts';
+import { type AuditCase, findContradiction } from './case.ts';
+import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
 
 /** The state that the result is derived from. */

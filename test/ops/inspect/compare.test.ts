@@ -4,12 +4,14 @@ import { dirname, join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { compareText } from '../../../src/cli/commands/compare-printer.ts';
+import { encodeMember } from '../../../src/format/proto/member-json.ts';
+import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import type { Context } from '../../../src/input/context.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { compareMembers, type CompareReport } from '../../../src/ops/inspect/compare.ts';
 import { memberOf, unpackSparsely } from '../../check/directories.ts';
 import { commit, hurry } from '../../check/writer.ts';
-import { buildDatabase, compactedAt, type Pair, put } from '../../store/database-builder.ts';
+import { buildDatabase, compactedAt, MEMBER, type Pair, put } from '../../store/database-builder.ts';
 import { fixture, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -171,6 +173,27 @@ describe('members with equal hashes at their common revision', () => {
     assert.deepEqual([conflicts.map(({ kind }) => kind), agreement?.groups.length], [['revisions'], 2]);
   });
 
+  for (const [what, hidden, kind] of [
+    ['a user', { authUserAdd: { name: 'u', options: { noPassword: true } } }, 'access'],
+    ['a lease', { leaseGrant: { id: 7n, ttl: 60n } }, 'access'],
+    ['a revision', write, 'revisions'],
+  ] as const) {
+    for (const laterCount of [0, 5]) {
+      test(`differ if one has ${what} more, and the other is ahead by ${laterCount} writes`, async (t) => {
+        const [behind, ahead] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+        const idle = { leaseRevoke: { id: 9n } };
+        behind.apply(hidden, idle);
+        ahead.apply(idle, idle, ...Array.from({ length: laterCount }, () => write));
+        const purged = { firstIndex: behind.lastIndex };
+        const { conflicts, completeness } = await compare([
+          await behind.directory(purged),
+          await ahead.directory(purged),
+        ]);
+        assert.deepEqual([conflicts.map((one) => one.kind), completeness?.isComplete], [[kind], false]);
+      });
+    }
+  }
+
   test('differ, and none is recommended, if a wiped majority has a higher term at a lower index', async (t) => {
     const [wiped, intact] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
     wiped.term = 4;
@@ -238,6 +261,21 @@ test('does not promise every acknowledged write while a member runs', async (t) 
   const lock = await lockExclusive(databasePath(dataDir), { timeoutMs: 10_000 });
   t.after(() => lock.release());
   assert.equal((await compare([dataDir])).completeness?.isComplete, false);
+});
+
+test('counts a voter whose removal is not known to be committed', async (t) => {
+  const member = await SimulatedMember.start(t);
+  for (const id of [0xb0n, 0xc0n]) {
+    const context = encodeMember({ ...MEMBER, id, name: `m${id}`, peerUrls: [`http://127.0.0.1:${id}`] });
+    member.applier.apply(member.append(confChange.encode({ nodeId: id, context }), ENTRY_TYPE.confChange));
+  }
+  const dataDir = await member.directory();
+  const data = confChange.encode({ type: CONF_CHANGE_TYPE.removeNode, nodeId: 0xc0n });
+  appendTo(dataDir, (writer) =>
+    writer.entry({ index: member.lastIndex + 1, term: member.term, type: ENTRY_TYPE.confChange, data }),
+  );
+  const { completeness } = await compare([dataDir]);
+  assert.deepEqual(completeness, { isComplete: false, reason: 'only 1 of 3 voters were compared' });
 });
 
 test('counts the voters of raft, not those that etcdutl leaves in a restored database', async () => {

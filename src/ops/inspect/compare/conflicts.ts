@@ -1,17 +1,29 @@
 /** Finds members that cannot be of one history, whatever their hashes at a common revision are. */
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../../errors.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { dataVersionOf } from '../../../member/data-version.ts';
 import type { EffectiveWal, EntryRange } from '../../../member/effective-wal.ts';
+import { replayEntries } from '../../../member/replay.ts';
 import { committedRecords } from '../../../member/start.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
+import { ACCESS_BUCKETS, findDifferentRow, placeState } from '../../../state/comparison.ts';
 import { compareWals } from '../../../state/shared-history.ts';
-import type { ComparedMember, WalPosition } from './member.ts';
+import { THROWAWAY_PASSWORD_COST } from '../../../store/apply/users.ts';
+import { BoltView } from '../../../store/backend/bolt-view.ts';
+import { Overlay } from '../../../store/backend/overlay.ts';
+import { schemaTraitsOf } from '../../../store/schema/state.ts';
+import type { ComparedMember, OpenMember, WalPosition } from './member.ts';
 
 export interface Conflict {
   members: [ComparedMember, ComparedMember];
-  /** `revisions`: their revisions do not fit their entries. `entries`: they have committed different entries. */
-  kind: 'revisions' | 'entries';
+  /**
+   * - `entries`: they have committed different entries.
+   * - `revisions`: their revisions do not fit their entries.
+   * - `access`: their leases, users or roles do not fit their entries.
+   */
+  kind: 'entries' | 'revisions' | 'access';
 }
 
 /** An undamaged member, with its WAL if that was read. */
@@ -24,6 +36,7 @@ interface Witness {
 export async function findConflicts(
   members: readonly ComparedMember[],
   inputs: readonly OpenedInput[],
+  open: OpenMember,
 ): Promise<Conflict[]> {
   const conflicts: Conflict[] = [];
   const seen: Witness[] = [];
@@ -38,7 +51,8 @@ export async function findConflicts(
     for (const other of seen) {
       const pair: Conflict['members'] = [other.member, member];
       if (haveOtherEntries(other, witness)) conflicts.push({ members: pair, kind: 'entries' });
-      if (haveUnfitRevisions(other, witness)) conflicts.push({ members: pair, kind: 'revisions' });
+      const kind = await findUnfitState(other, witness, { open, pacer });
+      if (kind) conflicts.push({ members: pair, kind });
     }
     seen.push(witness);
   }
@@ -84,18 +98,49 @@ function lacksCommitted(a: EffectiveWal, b: EffectiveWal): boolean {
   return term > (b.reader.state?.term ?? Infinity);
 }
 
-/** Returns whether two members break the rule that only a write adds a revision, and the same on every member. */
-function haveUnfitRevisions(earlier: Witness, later: Witness): boolean {
+/**
+ * Returns how two members break the rule that the same entries lead to the same state. If a WAL holds the entries between
+ * them, these are applied to the earlier member. Otherwise only their number limits the revisions.
+ */
+async function findUnfitState(
+  earlier: Witness,
+  later: Witness,
+  { open, pacer }: { open: OpenMember; pacer: Pacer },
+): Promise<Conflict['kind'] | undefined> {
   const [a, b] = [earlier.member, later.member];
-  if (!a.applied || !b.applied) return false;
+  if (!a.applied || !b.applied) return undefined;
   const range = { after: a.applied.index, upTo: b.applied.index };
   const entryCount = range.upTo - range.after;
-  if (entryCount < 0) return haveUnfitRevisions(later, earlier);
+  if (entryCount < 0) return await findUnfitState(later, earlier, { open, pacer });
   // A backup may be from before a restore, which numbers the entries anew.
-  if (entryCount > 0 && !(a.last && b.last)) return false;
+  if (entryCount > 0 && !(a.last && b.last)) return undefined;
+  const { wal } = later;
   const revisionCount = b.revision - a.revision;
-  if (revisionCount <= 0) return revisionCount < 0;
-  return revisionCount > entryCount - (later.wal ? countIdleEntries(later.wal, range) : 0);
+  if (revisionCount < 0 || revisionCount > entryCount - (wal ? countIdleEntries(wal, range) : 0))
+    return 'revisions';
+  if (a.isRunning || b.isRunning) return undefined;
+  if (entryCount > 0 && !(wal && holdsApplied(wal, range))) return undefined;
+
+  using from = open(a);
+  using to = open(b);
+  const rows = new Overlay(new BoltView(from.source));
+  const reached = placeState(new BoltView(to.source), b.path);
+  // etcd 3.4 changes leases, users and roles without advancing its consistent index.
+  const isIndexExact = schemaTraitsOf(reached.schema).keepsBucketsCurrent;
+  if (entryCount > 0) {
+    const version = dataVersionOf(reached.schema, wal);
+    const options = { version, hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST, pacer };
+    const replay = await replayEntries(rows, () => wal!.entries(range), options).catch(ignoreDamage);
+    if (!replay || replay.ambiguous.length + replay.disputed.length > 0) return undefined;
+    if (replay.revision !== b.revision) return 'revisions';
+  }
+  const difference = isIndexExact && (await findDifferentRow(rows, reached.rows, ACCESS_BUCKETS, pacer));
+  return difference ? 'access' : undefined;
+}
+
+/** Returns whether the WAL holds every entry of the range, as it was applied. `--force-new-cluster` can replace entries. */
+function holdsApplied(wal: EffectiveWal, { after, upTo }: EntryRange): boolean {
+  return wal.firstIndex <= after + 1 && upTo <= wal.lastIndex && after >= wal.lastForcedIndex;
 }
 
 /** Counts the entries of a range that the WAL holds, and that cannot add a revision. */
