@@ -117,3 +117,8 @@ export function describePeers(memberCount: number): string[] {
   if (memberCount <= 1) return [];
   return [`this is one of ${plural(memberCount, 'member')}; etcdkit compare shows whether it is the newest`];
 }
+
+/** Returns the ids of the members that are not learners. */
+export function voterIdsOf(members: readonly Member[]): bigint[] {
+  return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+}

@@ -82,12 +82,13 @@ export async function readFinalCluster(
   schema: SchemaState,
   { memberDir, walDir }: Pick<InputPaths, 'memberDir' | 'walDir'>,
   pacer: Pacer,
+  indexMax = Infinity,
 ): Promise<V2Store | undefined> {
   if (memberDir === undefined || walDir === undefined) return undefined;
   try {
     const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
     const { state } = await readBeside(schema, paths, { warn() {} }, pacer);
-    const tail = { after: schema.consistentIndex ?? 0, upTo: state.lastIndex };
+    const tail = { after: schema.consistentIndex ?? 0, upTo: Math.min(indexMax, state.lastIndex) };
     // The learner limit has been a flag since etcd 3.6.
     const limit = schema.storageVersion === undefined ? {} : { learnersMax: Infinity };
     return replayMembership(clusterOf(state), state.log.events, { ...tail, ...limit });

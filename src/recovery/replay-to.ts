@@ -1,8 +1,8 @@
 /** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
 import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import type { Member } from '../format/proto/member-json.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
+import { voterIdsOf } from '../member/membership.ts';
 import { type Replay, replayEntries } from '../member/replay.ts';
 import { resolveUntil } from '../state/until.ts';
 import type { Applier } from '../store/apply/applier.ts';
@@ -118,8 +118,4 @@ export function* addedRecords({ base, rows }: Replayed): Generator<Pair> {
   const first = latin1(encodeRevision(base.revision + 1, 0));
   for (const [name, value] of rows.edits().get('key')?.rows ?? [])
     if (value && name >= first) yield { key: fromLatin1(name), value };
-}
-
-export function voterIdsOf(members: readonly Member[]): bigint[] {
-  return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
 }

@@ -95,3 +95,12 @@ export function changedWhileRead({ source }: { source: Pick<Source, 'name'> }): 
     hint: 'take a backup from the running member: etcdctl snapshot save FILE',
   });
 }
+
+/** Throws `CorruptError` if the root page is lost. Nothing is known then, and every count would read as 0. */
+export function assertHasRoot(source: Source, report: FindingSink): void {
+  const bolt = new BoltFile(source, { report });
+  if (bolt.buckets().length > 0 || !bolt.isRootLost) return;
+  throw new CorruptError('bolt.bucket', `cannot read ${source.name}: its root page is damaged`, {
+    where: { file: source.name },
+  });
+}

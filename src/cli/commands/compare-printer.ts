@@ -97,9 +97,14 @@ function agreementText({ revision, compactRevision, isAsServed, groups, leftOut 
   return text;
 }
 
+const DIFFERENCES = {
+  entries: 'have committed different entries',
+  keys: 'have different keys at the same revisions',
+  access: 'have different leases, users or roles',
+};
+
 function conflictText({ members, kind }: Conflict): string {
-  if (kind === 'entries') return line('differ', `${listed(members)} have committed different entries`);
-  if (kind === 'access') return line('differ', `${listed(members)} have different leases, users or roles`);
+  if (kind !== 'revisions') return line('differ', `${listed(members)} ${DIFFERENCES[kind]}`);
   const positions = members.map(
     ({ path, revision, applied }) => `${path} has revision ${revision} at entry ${applied!.index}`,
   );
@@ -159,7 +164,7 @@ function memberEntry(
     item('lastIndex', last?.index, 'last entry'),
     item('commit', commit, 'commit'),
     item('consistentIndex', applied?.index, 'applied'),
-    item('revision', revision, 'revision'),
+    item('revision', revision || undefined, 'revision'),
     item('compactRevision', compactRevision, 'compacted'),
     item('hash', hash, 'hash'),
   ];

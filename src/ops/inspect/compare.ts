@@ -4,7 +4,7 @@ import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { type Agreement, findAgreement } from './compare/agreement.ts';
-import { type Conflict, findConflicts } from './compare/conflicts.ts';
+import { type Conflict, findRelations } from './compare/conflicts.ts';
 import { findDivergence, type Divergence } from './compare/divergence.ts';
 import { type ComparedMember, examineMember, type OpenMember } from './compare/member.ts';
 import { judgeCompleteness, type RankedMember, rankMembers } from './compare/ranking.ts';
@@ -70,9 +70,9 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
       completeness: undefined,
     };
   }
-  const conflicts = await findConflicts(members, inputs, open);
+  const { conflicts, continued } = await findRelations(members, inputs, open);
   const agreement = await findAgreement(members, conflicts, open, context);
-  const isForked = conflicts.some(({ kind }) => kind === 'entries');
+  const isForked = conflicts.some(({ kind }) => kind === 'entries' || kind === 'keys');
   const ranking = rankMembers(members, agreement, { isForked });
   const divergences = agreement ? await findDivergences(agreement, ranking, open, context) : [];
   const versions = agreement?.groups.filter((group) =>
@@ -80,7 +80,9 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
   );
   const completeness = judgeCompleteness(ranking, {
     isSplit: conflicts.length > 0 || (versions?.length ?? 0) > 1,
-    uncompared: agreement?.leftOut ?? members,
+    uncompared: (agreement?.leftOut ?? members).filter(
+      (member) => !continued.some((pair) => pair.includes(member) && pair.includes(ranking[0]!.member)),
+    ),
   });
   return { members, clusters, agreement, conflicts, isForked, divergences, ranking, completeness };
 }

@@ -18,6 +18,7 @@ import {
   internalRaftRequest,
 } from '../../format/proto/rpcpb.ts';
 import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
+import { voterIdsOf } from '../../member/membership.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
 import { Applier } from '../../store/apply/applier.ts';
@@ -25,7 +26,7 @@ import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { TRAITS } from '../../store/versions.ts';
-import { type Replayed, type ReplayJob, voterIdsOf } from '../replay-to.ts';
+import type { Replayed, ReplayJob } from '../replay-to.ts';
 import { REPLACED_LEASE_TTL } from './small-buckets.ts';
 
 const BUMPED_REVISION_MAX = 2 ** 52;

@@ -17,7 +17,7 @@ import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
-import { puts } from '../../support/workloads.ts';
+import { compact, puts } from '../../support/workloads.ts';
 
 const folder = scratch({ after });
 
@@ -253,6 +253,28 @@ describe('a member that caught up by a raft snapshot', () => {
       });
     }
   }
+});
+
+test('promises every write if the WAL continues a member that lags behind a compaction', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3));
+  const behind = await member.directory();
+  member.apply(...puts(5), compact(8));
+  assert.equal((await compare([behind, await member.directory()])).completeness?.isComplete, true);
+  assert.equal(
+    (await compare([behind, await member.directory({ firstIndex: 9 })])).completeness?.isComplete,
+    false,
+  );
+});
+
+test('tells a recreated member from the backup of its predecessor after a compaction', async (t) => {
+  const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+  lost.apply(...puts(3));
+  recreated.apply(...puts(9).reverse(), compact(9));
+  const backup = join(scratch(t), 'db');
+  writeFileSync(backup, await lost.commit());
+  const { isForked, completeness } = await compare([await recreated.directory(), backup]);
+  assert.deepEqual([isForked, completeness?.isComplete], [true, false]);
 });
 
 test('does not promise every acknowledged write while a member runs', async (t) => {

@@ -83,7 +83,7 @@ async function groupByHash(
 }
 
 const holds = (member: ComparedMember, revision: number): boolean =>
-  member.isRead && member.revision >= revision && member.compactRevision <= revision;
+  revision > 0 && member.revision >= revision && member.compactRevision <= revision;
 
 /** Returns the revision that is available on the most members. In a tie, the highest revision wins. */
 function commonRevision(members: readonly ComparedMember[]): number {

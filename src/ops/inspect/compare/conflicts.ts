@@ -1,4 +1,5 @@
 /** Finds members that cannot be of one history, whatever their hashes at a common revision are. */
+import type { Disk } from '../../../bytes/disk/disk.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../../errors.ts';
@@ -8,11 +9,18 @@ import type { EffectiveWal, EntryRange } from '../../../member/effective-wal.ts'
 import { replayEntries } from '../../../member/replay.ts';
 import { committedRecords } from '../../../member/start.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
-import { ACCESS_BUCKETS, findDifferentRow, placeState } from '../../../state/comparison.ts';
+import {
+  ACCESS_BUCKETS,
+  findConflictingKeys,
+  findDifferentRow,
+  type PlacedState,
+  placeState,
+} from '../../../state/comparison.ts';
 import { compareWals } from '../../../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../../store/apply/users.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
 import { Overlay } from '../../../store/backend/overlay.ts';
+import type { Database } from '../../../store/database.ts';
 import { schemaTraitsOf } from '../../../store/schema/state.ts';
 import type { ComparedMember, OpenMember, WalPosition } from './member.ts';
 
@@ -21,9 +29,10 @@ export interface Conflict {
   /**
    * - `entries`: they have committed different entries.
    * - `revisions`: their revisions do not fit their entries.
+   * - `keys`: they have no revision in common, and the old keys of the later one are not those of the earlier one.
    * - `access`: their leases, users or roles do not fit their entries.
    */
-  kind: 'entries' | 'revisions' | 'access';
+  kind: 'entries' | 'revisions' | 'keys' | 'access';
 }
 
 /** An undamaged member, with its WAL if that was read. */
@@ -32,13 +41,20 @@ interface Witness {
   wal: EffectiveWal | undefined;
 }
 
-/** Returns the conflicts among the undamaged members. `inputs` has the same order as `members`. */
-export async function findConflicts(
+/** The relations between pairs of undamaged members. */
+export interface Relations {
+  conflicts: Conflict[];
+  /** Pairs in which the entries of one member lead from the other's state to its own. */
+  continued: Array<Conflict['members']>;
+}
+
+/** Compares each pair of undamaged members. `inputs` has the same order as `members`. */
+export async function findRelations(
   members: readonly ComparedMember[],
   inputs: readonly OpenedInput[],
   open: OpenMember,
-): Promise<Conflict[]> {
-  const conflicts: Conflict[] = [];
+): Promise<Relations> {
+  const { conflicts, continued }: Relations = { conflicts: [], continued: [] };
   const seen: Witness[] = [];
   for (const [i, member] of members.entries()) {
     if (member.damageCount > 0) continue;
@@ -51,12 +67,15 @@ export async function findConflicts(
     for (const other of seen) {
       const pair: Conflict['members'] = [other.member, member];
       if (haveOtherEntries(other, witness)) conflicts.push({ members: pair, kind: 'entries' });
-      const kind = await findUnfitState(other, witness, { open, pacer });
-      if (kind) conflicts.push({ members: pair, kind });
+      const kind = await compareStates(other, witness, { open, pacer });
+      if (kind === 'continued') continued.push(pair);
+      else if (kind) conflicts.push({ members: pair, kind });
+      else if (await haveOtherKeys(pair, { open, pacer, disk: context.disk }))
+        conflicts.push({ members: pair, kind: 'keys' });
     }
     seen.push(witness);
   }
-  return conflicts;
+  return { conflicts, continued };
 }
 
 function haveOtherEntries(a: Witness, b: Witness): boolean {
@@ -99,19 +118,19 @@ function lacksCommitted(a: EffectiveWal, b: EffectiveWal): boolean {
 }
 
 /**
- * Returns how two members break the rule that the same entries lead to the same state. If a WAL holds the entries between
- * them, these are applied to the earlier member. Otherwise only their number limits the revisions.
+ * Checks the rule that the same entries lead to the same state. If a WAL holds the entries between two members, these are
+ * applied to the earlier one. Otherwise only their number limits the revisions. Returns undefined if nothing is proven.
  */
-async function findUnfitState(
+async function compareStates(
   earlier: Witness,
   later: Witness,
   { open, pacer }: { open: OpenMember; pacer: Pacer },
-): Promise<Conflict['kind'] | undefined> {
+): Promise<Conflict['kind'] | 'continued' | undefined> {
   const [a, b] = [earlier.member, later.member];
   if (!a.applied || !b.applied) return undefined;
   const range = { after: a.applied.index, upTo: b.applied.index };
   const entryCount = range.upTo - range.after;
-  if (entryCount < 0) return await findUnfitState(later, earlier, { open, pacer });
+  if (entryCount < 0) return await compareStates(later, earlier, { open, pacer });
   // A backup may be from before a restore, which numbers the entries anew.
   if (entryCount > 0 && !(a.last && b.last)) return undefined;
   const { wal } = later;
@@ -135,7 +154,21 @@ async function findUnfitState(
     if (replay.revision !== b.revision) return 'revisions';
   }
   const difference = isIndexExact && (await findDifferentRow(rows, reached.rows, ACCESS_BUCKETS, pacer));
-  return difference ? 'access' : undefined;
+  if (difference) return 'access';
+  return earlier.wal && wal && compareWals(earlier.wal, wal) === 'same' ? 'continued' : undefined;
+}
+
+/** Compares two members that cannot be hashed, because one is compacted beyond the revision of the other. */
+async function haveOtherKeys(
+  pair: Conflict['members'],
+  { open, pacer, disk }: { open: OpenMember; pacer: Pacer; disk: Disk },
+): Promise<boolean> {
+  const [a, b] = pair.toSorted((x, y) => x.revision - y.revision) as Conflict['members'];
+  if (a.revision >= b.compactRevision || a.isRunning || b.isRunning) return false;
+  using earlier = open(a);
+  using later = open(b);
+  const stateOf = ({ source, path }: Database): PlacedState => placeState(new BoltView(source), path);
+  return (await findConflictingKeys(stateOf(earlier), stateOf(later), { pacer, disk })).size > 0;
 }
 
 /** Returns whether the WAL holds every entry of the range, as it was applied. `--force-new-cluster` can replace entries. */

@@ -7,10 +7,11 @@ import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { voterIdsOf } from '../../../member/membership.ts';
 import { readFinalCluster } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
 import { readSnapDirectory } from '../../../member/snap-reader.ts';
-import { changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
+import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { type SchemaState, schemaVersionOf } from '../../../store/schema/state.ts';
@@ -38,6 +39,8 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   knownIds: readonly bigint[];
   /** Voters according to the raft snapshot and the WAL. Empty for a file, or if those are unreadable. */
   voterIds: readonly bigint[];
+  /** The same without the changes that are not known to be committed. */
+  committedVoterIds: readonly bigint[];
   /** Ids of members for which etcd raised a CORRUPT alarm. */
   corruptIds: readonly bigint[];
   /** Schema version, such as `3.6`, or undefined if this build does not know it. */
@@ -75,11 +78,11 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const applied = consistentIndex === undefined ? undefined : { term, index: consistentIndex };
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
-  const cluster = stored && (await readFinalCluster(stored.schema, files, pacer));
-  // A removal among the last entries may never have been committed, so its member still counts.
-  const hasTail = (facts.logLastIndex ?? 0) > Math.max(facts.logCommit ?? 0, consistentIndex ?? 0);
-  const mayRemain = members.filter(({ id }) => hasTail && cluster?.removedMembers.includes(id));
-  const voters = [...(cluster?.members ?? []), ...mayRemain];
+  const committedIndex = Math.max(facts.logCommit ?? 0, consistentIndex ?? 0);
+  const votersAt = async (index: number): Promise<bigint[]> =>
+    voterIdsOf((stored && (await readFinalCluster(stored.schema, files, pacer, index)))?.members ?? []);
+  const voterIds = await votersAt(Infinity);
+  const hasTail = (facts.logLastIndex ?? 0) > committedIndex;
   return {
     path,
     kind,
@@ -92,7 +95,8 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     clusterId,
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
-    voterIds: [...new Set(voters.flatMap(({ id, isLearner }) => (isLearner ? [] : id)))],
+    voterIds,
+    committedVoterIds: hasTail ? await votersAt(committedIndex) : voterIds,
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
     schemaVersion: stored && schemaVersionOf(stored.schema),
     applied,
@@ -147,7 +151,8 @@ interface Stored {
 function readStored(path: string): Stored | undefined {
   using database = openDatabase(path, () => {});
   try {
-    const { bolt } = database;
+    const { bolt, source } = database;
+    assertHasRoot(source, () => {});
     return {
       schema: schemaOfBolt(bolt, () => {}),
       compactRevision: compactRevisionOf(readMarks(bolt)),

@@ -6,6 +6,9 @@
 import type { Agreement } from './agreement.ts';
 import type { ComparedMember, WalPosition } from './member.ts';
 
+/** Term of the entries that a member writes before the first election. */
+const BOOTSTRAP_TERM = 1;
+
 export interface RankedMember {
   /** Rank, starting at 1. Members that tie share a rank. */
   rank: number;
@@ -132,15 +135,28 @@ export function judgeCompleteness(
   const stranger = uncompared.find((member) => member !== best && member.last && member.damageCount === 0);
   if (stranger)
     return { isComplete: false, reason: `nothing shows that ${stranger.path} has the same history` };
-  const voters = best.voterIds;
-  const heard = voters.filter((id) =>
-    ranking.some(({ member }) => member.last && member.damageCount === 0 && member.memberId === id),
-  );
+  // A member that has never had a leader may be one that etcd has recreated on an empty directory.
+  const witnessIds = ranking.flatMap(({ member }) => {
+    const hasHadLeader = (member.last?.term ?? 0) > BOOTSTRAP_TERM || last.term <= BOOTSTRAP_TERM;
+    return member.last && member.damageCount === 0 && hasHadLeader ? (member.memberId ?? []) : [];
+  });
+  // A change of the members may or may not have taken effect, and either set can have acknowledged writes.
+  const judged = [best.voterIds, best.committedVoterIds].map((voters) => judgeVoters(voters, witnessIds));
+  return judged.find(({ isComplete }) => !isComplete) ?? judged[0];
+}
+
+/**
+ * An acknowledged write is in the WALs of a majority of the voters. If the voters that were not compared are fewer than a
+ * majority, at least one compared voter has the write.
+ */
+function judgeVoters(
+  voters: readonly bigint[],
+  witnessIds: readonly bigint[],
+): { isComplete: boolean; reason: string } {
+  const heardCount = voters.filter((id) => witnessIds.includes(id)).length;
   const quorum = Math.floor(voters.length / 2) + 1;
-  const compared = `${heard.length} of ${voters.length} voters were compared`;
-  // An acknowledged write is in the WALs of a majority of voters. If the voters that were not compared are fewer than a
-  // majority, at least one compared voter has the write.
-  if (heard.length > voters.length - quorum)
+  const compared = `${heardCount} of ${voters.length} voters were compared`;
+  if (voters.length - heardCount < quorum)
     return { isComplete: true, reason: voters.length === 1 ? 'it is the only voter' : compared };
   return { isComplete: false, reason: `only ${compared}` };
 }

@@ -20,6 +20,7 @@ function member(id: bigint, over: Partial<ComparedMember> = {}): ComparedMember 
     name: '',
     knownIds: VOTERS,
     voterIds: VOTERS,
+    committedVoterIds: VOTERS,
     corruptIds: [],
     schemaVersion: '3.6',
     applied: { term: 3, index: 90 },
@@ -80,13 +81,17 @@ test('assigns the same rank to members that tie', () => {
 test('reports completeness only if the missing voters are a minority', () => {
   const judge = (...members: ComparedMember[]): ReturnType<typeof judgeCompleteness> =>
     judgeCompleteness(rankMembers(members, agreement(members)));
-  const five = { voterIds: [1n, 2n, 3n, 4n, 5n] };
+  const five = { voterIds: [1n, 2n, 3n, 4n, 5n], committedVoterIds: [1n, 2n, 3n, 4n, 5n] };
   assert.equal(judge(member(1n), member(2n))?.isComplete, true);
   assert.equal(judge(member(1n))?.isComplete, false);
   assert.equal(judge(member(1n), member(1n))?.isComplete, false, 'the same one twice');
   assert.equal(judge(member(1n), member(2n, damaged))?.isComplete, false);
   assert.equal(judge(member(1n, five), member(2n, five))?.isComplete, false);
   assert.equal(judge(member(1n, five), member(2n, five), member(3n, five))?.isComplete, true);
+  const recreated = member(2n, { last: { term: 1, index: 3 } });
+  assert.equal(judge(member(1n), recreated)?.isComplete, false, 'a member that never had a leader');
+  const removing = { voterIds: [2n, 3n, 4n], committedVoterIds: [1n, 2n, 3n, 4n] };
+  assert.equal(judge(member(2n, removing), member(1n, removing))?.isComplete, false, 'a removal in the tail');
   const ahead = member(3n, { ...damaged, last: { term: 3, index: 120 } });
   assert.deepEqual(judge(member(1n), member(2n), ahead), {
     isComplete: false,
