@@ -31,7 +31,7 @@ export interface OldRevision {
   revision: number;
   /** Whether the cluster may have had a bump that the input does not show. */
   isLowerBound: boolean;
-  /** Whether the reason for that is not damage: the input is empty, ends before the backup, or is unrelated to it. */
+  /** Whether the reason for that is not damage: the input is empty, or unrelated to the backup. */
   isOutdated?: boolean;
 }
 
@@ -68,8 +68,8 @@ export async function planBump(
     if (original) old.push(await readOldRevision(original));
     const given: OldDirectory[] = [];
     for (const path of oldDataDirs) given.push(await readOldDirectory(path, rows, context));
-    const isReached = given.some((one) => one.isRelated && one.old.revision >= revision - editedCount);
-    old.push(...given.map((one) => markOutdated(one.old, isReached)));
+    const isRelated = given.some((one) => one.isRelated ?? one.old.revision >= revision - editedCount);
+    old.push(...given.map((one) => markOutdated(one.old, isRelated)));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
@@ -79,10 +79,10 @@ export async function planBump(
 
 /**
  * Marks an input that does not show how far the cluster got. etcd recreates a lost directory with the same ids, so only
- * a history that has passed through the backup is evidence. One lagging member among several inputs is normal.
+ * a directory of the backup's history is evidence. One such directory among several inputs is enough.
  */
-function markOutdated(old: OldRevision, isBackupReached: boolean): OldRevision {
-  const isEvidence = isBackupReached && old.revision > EMPTY_STORE_REVISION;
+function markOutdated(old: OldRevision, hasRelated: boolean): OldRevision {
+  const isEvidence = hasRelated && old.revision > EMPTY_STORE_REVISION;
   return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
 }
 
@@ -99,8 +99,8 @@ function revisionAbove(revision: number, old: readonly OldRevision[]): number {
 
 interface OldDirectory {
   old: OldRevision;
-  /** Whether anything shows that etcd has not recreated it: a bump, or a record of the backup. */
-  isRelated: boolean;
+  /** Whether it has a bump or a record of the backup, unlike a recreated directory. Undefined if its records are lost. */
+  isRelated: boolean | undefined;
 }
 
 async function readOldDirectory(path: string, backup: BackendView, context: Context): Promise<OldDirectory> {
@@ -115,8 +115,12 @@ async function readOldDirectory(path: string, backup: BackendView, context: Cont
   return { old, isRelated: old.revision > BUMP_MARGIN || (await sharesRecord(input, backup, pacer)) };
 }
 
-/** Returns whether the oldest put that both have at one revision is the same. A database that is lost cannot object. */
-async function sharesRecord({ files }: OpenedInput, backup: BackendView, pacer: Pacer): Promise<boolean> {
+/** Returns whether the oldest put that both have at one revision is the same, or undefined if it has no readable record. */
+async function sharesRecord(
+  { files }: OpenedInput,
+  backup: BackendView,
+  pacer: Pacer,
+): Promise<boolean | undefined> {
   try {
     using database = openDatabase(files.database);
     let isEmpty = true;
@@ -126,10 +130,10 @@ async function sharesRecord({ files }: OpenedInput, backup: BackendView, pacer: 
       if (other) return compareBytes(value, other) === 0;
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
-    return isEmpty;
+    return isEmpty ? undefined : false;
   } catch (error) {
     if (!isDataError(error)) throw error;
-    return true;
+    return undefined;
   }
 }
 
