@@ -7,31 +7,42 @@
  * - The WAL is complete.
  * - The WAL has a put of that key that cannot have failed.
  * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
+ * - The WAL has a put that differs from the value as only damage does.
+ *
+ * A stale page brings back an old record. That shows if the last write of its key is a deletion, or an update whose guard
+ * the record satisfies.
  *
  * Memory is 32 bytes per key, and does not depend on the WAL.
  */
-import { latin1, showBytes } from '../../bytes/memory/order.ts';
-import type { InternalRaftRequest, PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
+import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
+import {
+  COMPARE_RESULT,
+  COMPARE_TARGET,
+  type InternalRaftRequest,
+  type PutRequest,
+  type RequestOp,
+} from '../../format/proto/rpcpb.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { checkPermission } from '../../store/apply/permissions.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
+import type { ScanRange } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { MvccStore } from '../../store/mvcc/store.ts';
+import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
-import { differingPart, flatten, mustWrite, v3RequestOf, writeOf } from './writes.ts';
+import { damageBetween, differingPart, flatten, mustWrite, v3RequestOf, writeOf } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
 const RECORD_WORDS = 8;
 const FLAGS = RECORD_START;
 const SUB = FLAGS + 1;
 const MAIN = 2;
-/** Index of the newest entry with a put of the key that differs only in content, or 0. */
+/** Index of the entry that makes the record obsolete, or of the newest put that differs only in content, or 0. */
 const SUSPECT = 3;
 
 /** The key is live, and its revision was not compared with an entry. */
@@ -41,14 +52,24 @@ const CONFIRMED = 2;
 const CONTRADICTED = 4;
 /** A put keeps the value of the key, so the value can be older than its revision. */
 const INHERITED = 8;
+/** A put of the key has been passed, so earlier entries do not determine its record. */
+const WRITTEN = 16;
+/** An entry that cannot have failed has deleted or replaced the record. */
+const OBSOLETE = 32;
+/** A put differs from the value as only damage does. It may have failed, so another put can still confirm the value. */
+const ALTERED = 64;
 
 /**
  * Number of guarded updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
  * an update from before the WAL.
  */
 const UPDATES_MIN = 8;
+/** Number of range deletions with which each key is compared. */
+const RANGE_DELETIONS_MAX = 100;
 /** Size of the shortest value that is unlikely to be written twice by chance. */
-const DISTINCTIVE_BYTES = 16;
+export const DISTINCTIVE_BYTES = 16;
+/** Size of the shortest value from which a failed put is unlikely to differ in only one bit. */
+const UNIQUE_BYTES = 64;
 
 /**
  * Reports the live values that contradict the WAL. The revisions above `comparedAbove` were compared already. Returns
@@ -80,6 +101,8 @@ class LiveValues {
   #coveredAbove: number;
   /** The lowest revisions that guarded updates confirm, in ascending order. */
   #updates: number[] = [];
+  /** The deletions of ranges that have been passed, and cannot have failed. */
+  readonly #rangeDeletions: Array<{ range: ScanRange; index: number }> = [];
   #applier: Applier | undefined;
 
   constructor(subject: Subject, input: AlignmentInput) {
@@ -105,8 +128,11 @@ class LiveValues {
   compare(request: InternalRaftRequest | undefined, index: number): void {
     const op = writeOf(request);
     if (!op) return;
+    this.#markObsolete(request!, op, index);
     for (const { requestPut: put } of flatten(op).reverse()) {
       if (!put || !this.#keys.find(put.key, 0, put.key.length, false)) continue;
+      this.#markDeletedInRange();
+      this.#set(WRITTEN);
       if (!this.#has(PENDING) || this.#has(CONTRADICTED) || this.#revision > this.#input.floor) continue;
       if (this.#has(CONFIRMED) && this.#revision >= this.#coveredAbove) continue;
       const isCertain = isUnconditional(put, op) && this.#isAllowed(request!, index);
@@ -115,6 +141,38 @@ class LiveValues {
       if (isCertain && this.#has(CONFIRMED))
         this.#coveredAbove = Math.min(this.#coveredAbove, this.#revision);
     }
+  }
+
+  /** Marks the record that an entry must have deleted or replaced, unless a later entry can have written it. */
+  #markObsolete(request: InternalRaftRequest, op: RequestOp, index: number): void {
+    const { deleteRange: range } = request;
+    const hasRoom = this.#rangeDeletions.length < RANGE_DELETIONS_MAX;
+    if (range?.rangeEnd.length && hasRoom && this.#isAllowed(request, index)) {
+      // The buffer of the entry is reused.
+      const [key, rangeEnd] = [Uint8Array.from(range.key), Uint8Array.from(range.rangeEnd)];
+      this.#rangeDeletions.push({ range: scanOf({ key, rangeEnd }), index });
+    }
+    const change = request.leaseRevoke ? undefined : certainChangeOf(op);
+    if (!change || !this.#keys.find(change.key, 0, change.key.length, false) || !this.#isUndecided()) return;
+    if ((change.guard ?? this.#revision) === this.#revision && this.#isAllowed(request, index))
+      this.#setObsolete(index);
+  }
+
+  #markDeletedInRange(): void {
+    if (this.#rangeDeletions.length === 0 || !this.#isUndecided()) return;
+    const key = keyOfChange(this.#change());
+    const deletion = this.#rangeDeletions.find(({ range }) => isInRange(key, range));
+    if (deletion) this.#setObsolete(deletion.index);
+  }
+
+  /** Returns whether the current key is live below the compaction, and no entry that has been passed writes it. */
+  #isUndecided(): boolean {
+    return this.#has(PENDING) && !this.#has(WRITTEN | OBSOLETE) && this.#revision <= this.#input.floor;
+  }
+
+  #setObsolete(index: number): void {
+    this.#set(OBSOLETE | CONTRADICTED);
+    this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] = index;
   }
 
   #comparePut(put: PutRequest, write: { op: RequestOp; index: number; isCertain: boolean }): void {
@@ -127,6 +185,9 @@ class LiveValues {
         this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
       return;
     }
+    const damage =
+      part === 'value' && damageBetween(put.value, change.bytes.subarray(change.valueStart, change.valueEnd));
+    if (damage === 'zeros' || (damage === 'bit' && put.value.length >= UNIQUE_BYTES)) this.#set(ALTERED);
     if (write.isCertain) this.#set(CONTRADICTED);
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)
@@ -137,11 +198,12 @@ class LiveValues {
   #isAllowed(request: InternalRaftRequest, index: number): boolean {
     if (index > this.#input.lastRestrictedIndex) return true;
     const { rows, schema, wal } = this.#subject;
-    if (!request.put || schema.alarms.length > 0 || index <= wal.cluster.lastAccessChange) return false;
+    const name = request.put ? 'put' : request.deleteRange && 'deleteRange';
+    if (!name || schema.alarms.length > 0 || index <= wal.cluster.lastAccessChange) return false;
     const backend = new Overlay(rows);
     this.#applier ??= new Applier(backend, new MvccStore(backend), { hasTerm: false });
     try {
-      checkPermission('put', request, this.#applier);
+      checkPermission(name, request, this.#applier);
       return true;
     } catch (error) {
       if (!isRejection(error)) throw error;
@@ -154,12 +216,14 @@ class LiveValues {
     const updatedAbove = this.#updates[UPDATES_MIN - 1] ?? Infinity;
     let count = 0;
     this.#keys.forEach(() => {
+      this.#markDeletedInRange();
       if (!this.#has(PENDING) || this.#has(CONFIRMED)) return;
       count++;
       const revision = this.#revision;
       if (revision > this.#input.floor) return;
       const suspect = this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT]!;
-      const isCovered = revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
+      const isCovered =
+        this.#has(ALTERED) || revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
       if (this.#has(CONTRADICTED) || (isCovered && !this.#has(INHERITED))) this.#reportValue(suspect);
     });
     return count;
@@ -168,7 +232,8 @@ class LiveValues {
   #reportValue(suspect: number): void {
     const { file, sink } = this.#subject;
     const key = keyOfChange(this.#change());
-    const problem = suspect > 0 ? `differs from entry ${suspect}` : 'matches no entry';
+    const relation = this.#has(OBSOLETE) ? 'was deleted or replaced by' : 'differs from';
+    const problem = suspect > 0 ? `${relation} entry ${suspect}` : 'matches no entry';
     const message = `key ${showBytes(key)} at revision ${this.#revision} ${problem} of the WAL`;
     sink({ code: 'agreement.content', severity: 'lossy', where: { file, key: latin1(key) }, message });
   }
@@ -209,4 +274,22 @@ function isGuardedUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revisi
     ({ key, modRevision = 0n }) =>
       modRevision > 0n && modRevision < revision && Buffer.compare(key, put.key) === 0,
   );
+}
+
+/** Returns the one key that an operation deletes, or writes if that key has the mod revision `guard`. */
+function certainChangeOf(op: RequestOp): { key: Uint8Array; guard?: number } | undefined {
+  const { compare = [], success = [op] } = op.requestTxn ?? {};
+  const { requestPut: put, requestDeleteRange: range } = success[0] ?? {};
+  const isPlain = put ? !put.lease && compare.length > 0 : range?.key.length && range.rangeEnd.length === 0;
+  if (!isPlain || success.length > 1 || compare.length > 1) return undefined;
+  const { key } = (put ?? range)!;
+  const [guard] = compare;
+  if (!guard) return { key };
+  const isOwn = compareBytes(guard.key, key) === 0 && guard.rangeEnd.length === 0;
+  const isEqual = guard.target === COMPARE_TARGET.mod && guard.result === COMPARE_RESULT.equal;
+  return isOwn && isEqual ? { key, guard: Number(guard.modRevision ?? 0n) } : undefined;
+}
+
+function isInRange(key: Uint8Array, { from, to }: ScanRange): boolean {
+  return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
 }

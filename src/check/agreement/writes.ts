@@ -18,7 +18,7 @@ import { rangeOf } from '../../store/mvcc/store.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
 
 /** The keys of a lease are not in the request, so a revocation is treated as a delete of any keys. */
-const REVOCATION: RequestOp = {
+export const REVOCATION: RequestOp = {
   requestDeleteRange: { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false },
 };
 
@@ -185,4 +185,20 @@ function isDeletedBy(request: DeleteRangeRequest, change: StoredChange): boolean
   const order = compareBytes(deleted, key);
   if (!end) return order === 0;
   return order >= 0 && (end.length === 0 || compareBytes(deleted, end) < 0);
+}
+
+/** Number of bytes from which a zeroed run is unlikely to be a client's own change. */
+const ZEROED_BYTES_MIN = 32;
+
+/** Returns the kind of damage that turns `written` into `stored`: one flipped bit, or one run of zeros. */
+export function damageBetween(written: Uint8Array, stored: Uint8Array): 'bit' | 'zeros' | undefined {
+  const first = written.length === stored.length ? written.findIndex((byte, i) => byte !== stored[i]) : -1;
+  if (first < 0) return undefined;
+  const last = written.findLastIndex((byte, i) => byte !== stored[i]);
+  const bits = written[first]! ^ stored[first]!;
+  if (first === last && (bits & (bits - 1)) === 0) return 'bit';
+  const run = stored.subarray(first, last + 1);
+  const isZeroed =
+    run.length >= ZEROED_BYTES_MIN && run.length < stored.length && run.every((byte) => byte === 0);
+  return isZeroed ? 'zeros' : undefined;
 }

@@ -55,7 +55,7 @@ export type SchemaRows = ReadonlyMap<string, Row[]>;
 export function decodeSchema(rows: SchemaRows, options: { file: string; report?: FindingSink }): SchemaState {
   const reader = new SchemaReader(rows, options.file, options.report);
   const storedOrigin = reader.cell('meta', ORIGIN_KEY, 'schema.meta', decodeOrigin);
-  return {
+  const state: SchemaState = {
     ...(storedOrigin && { storedOrigin }),
     consistentIndex: reader.metaIndex('consistent_index'),
     term: reader.metaIndex('term'),
@@ -73,6 +73,15 @@ export function decodeSchema(rows: SchemaRows, options: { file: string; report?:
     users: reader.all('authUsers', 'schema.auth', userOf),
     roles: reader.all('authRoles', 'schema.auth', roleOf),
   };
+  return hasStaleTerm(state) ? { ...state, term: undefined } : state;
+}
+
+/** Returns whether etcd 3.4 has run on a database that etcdutl 3.5 restored. It never updates the term of the restore. */
+function hasStaleTerm({ term, clusterVersion, consistentIndex = 0, members }: SchemaState): boolean {
+  const version = knownVersion(clusterVersion ?? '');
+  return (
+    term === 1 && version !== undefined && !TRAITS[version].storesTerm && consistentIndex > members.length
+  );
 }
 
 class SchemaReader {
