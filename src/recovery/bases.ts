@@ -135,8 +135,13 @@ async function isUsable(
     if (isLiveIntact) database.damage = await findDisagreement(database, tree, readable);
     return database.damage === undefined;
   }
+  // A stale root page makes a valid tree of another time, whose last entry is not in the member's WAL.
+  const ownWal = database.member?.wal?.wal;
+  const mayBeStale =
+    ownWal?.termAt(tree.index!) !== undefined && ownWal.termAt(database.live?.index ?? 0) === undefined;
   // The older tree shares almost all pages with the live one, so it has the same wrong values.
-  if (isLiveIntact || database.digest === 'wrong' || isContradiction(database.damage)) return false;
+  if ((isLiveIntact && !mayBeStale) || database.digest === 'wrong' || isContradiction(database.damage))
+    return false;
   if (await database.damageOf(tree.source, pacer)) return false;
   return (await findDisagreement(database, tree, readable)) === undefined;
 }
@@ -154,6 +159,7 @@ async function findWalContradiction(
   const findings: Finding[] = [];
   const subject = { file: database.name, rows: new BoltView(source), schema, wal: witness.wal, pacer };
   await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
+  for (const { where } of findings) if (where.key !== undefined) database.contradictedKeys.add(where.key);
   const found = findings.find((finding) => affectedBy(finding) === 'base');
   return found && new CorruptError(found.code, found.message, { where: found.where });
 }
@@ -178,6 +184,8 @@ async function findDisagreement(
     const { equal, different, differentAtEnd } = await compareRecords(views[0]!, views[1]!, pacer);
     const mayBeAncestor = readable.wals.length > 0 || shareMember(tree.schema, other.live!.schema);
     if ((different === 0 && (equal > 0 || mayBeAncestor)) || !(await other.check(pacer))) continue;
+    if (other.member?.wal) other.damage = await findWalContradiction(other, other.live!, readable);
+    if (other.damage) continue;
     // After a restore, two undamaged files share their old records, and differ in all later ones.
     const isChecksummed = database.digest === 'good';
     const isNewer = tree.revision > other.live!.revision;
@@ -253,7 +261,7 @@ export function findForeignWal({
   databases,
   wals,
 }: Pick<ReadableInputs, 'databases' | 'wals'>): ToolError | undefined {
-  for (const { live, member, name } of databases) {
+  for (const { live, older, member, name } of databases) {
     const { wal } = member?.wal ?? wals[0] ?? {};
     if (!wal || !live || live.damaged.size > 0 || !schemaTraitsOf(live.schema).keepsBucketsCurrent) continue;
     const { schema } = live;
@@ -268,6 +276,7 @@ export function findForeignWal({
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
     if (!member && isRenumbered) return differentHistories(name, wals[0]!.path);
+    if (!isForeignWal({ schema, wal })) continue;
     const hasSuccessor = databases.some(
       (other) =>
         other.live &&
@@ -277,8 +286,13 @@ export function findForeignWal({
     const mayPrecede = memberTree
       ? !isNewer && wal.whyIncomplete !== undefined
       : wal.isRestored || (hasSuccessor && wal.whyIncomplete !== undefined);
-    const isExcused = !member && (isNewcomer || mayPrecede);
-    if (!isExcused && isForeignWal({ schema, wal })) return foreignWal({ file: name, wal });
+    // A stale page can bring back the members from before a restore.
+    const otherIds = [
+      ...(older?.schema.members.map(({ id }) => id) ?? []),
+      ...(schema.confState?.voters ?? []),
+    ];
+    const isExcused = member ? otherIds.includes(wal.reader.metadata!.nodeId) : isNewcomer || mayPrecede;
+    if (!isExcused) return foreignWal({ file: name, wal });
   }
   return undefined;
 }

@@ -1,14 +1,18 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
 import { latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
-import { flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
-import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
-import type { WalEntry } from '../member/effective-wal.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 import type { ReadableInputs } from './bases.ts';
-import type { AffectedKey, Uncertainty, Loss, SourceCount } from '../state/losses.ts';
+import {
+  type AffectedKey,
+  distinct,
+  type Loss,
+  namedKeys,
+  type SourceCount,
+  type Uncertainty,
+} from '../state/losses.ts';
 import { countRevisions } from '../state/ranges.ts';
 import { readRecord } from './pages/found-record.ts';
 import { addedRecords, type Replayed } from './replay-to.ts';
@@ -38,11 +42,22 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   const { databases, wal } = inputs;
   const { base, salvaged, behindGap, point, isAtGoal } = result;
   const losses = [...base.losses, ...result.losses];
-  if (salvaged?.isOpenEnded) {
+  // A root page that the scan has found may be an old one, and only a WAL can show that it is not.
+  const mayBeOldRoot =
+    wal.lastIndex === 0 &&
+    databases.some(({ isRootCertain, live }) => !isRootCertain || live!.index === undefined);
+  if (salvaged && (salvaged.isOpenEnded || mayBeOldRoot)) {
     const message = `writes after revision ${salvaged.revision} may be lost: the end of the database is damaged`;
     losses.push({ kind: 'later-writes', message });
   }
   if (behindGap) losses.push(describeGap(behindGap));
+  const altered = databases.find(
+    ({ name, digest }) => digest === 'wrong' && salvaged?.records.some(({ origin }) => origin.path === name),
+  );
+  if (altered) {
+    const message = `any key may be wrong or missing: only its SHA-256 shows that ${altered.name} has changed`;
+    losses.push({ kind: 'values', message });
+  }
   const damage = databases.flatMap(({ name, damage, live }) =>
     damage || !live
       ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
@@ -52,7 +67,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
     sources: await countSources(result, inputs),
     losses,
     *affectedKeys(guessedIndex = Infinity) {
-      if (salvaged) yield* uncertainKeys(salvaged);
+      if (salvaged) yield* uncertainKeys(salvaged, databases);
       const isExact = !salvaged && base.losses.length === 0;
       const certainUpTo = Math.min(
         guessedIndex - 1,
@@ -101,16 +116,15 @@ function describeGap({ after, missing }: BehindGap): Loss {
 const DAMAGE_UNCERTAINTIES: ReadonlyArray<Uncertainty | undefined> = ['zero-sector', 'conflict', 'history'];
 
 /** Yields the records that may be damaged, and the live keys whose newest record is not certain. */
-function* uncertainKeys({
-  keys,
-  newest,
-  records,
-  revision,
-  lost,
-  partial,
-  contradictedRevision,
-  isOpenEnded,
-}: Salvaged): Generator<AffectedKey> {
+function* uncertainKeys(
+  { keys, newest, records, revision, lost, partial, contradictedRevision, isOpenEnded }: Salvaged,
+  databases: ReadableInputs['databases'],
+): Generator<AffectedKey> {
+  const isContradicted = (id: number): boolean =>
+    newest[id]!.origin.by !== 'WAL' &&
+    databases.some(
+      ({ contradictedKeys }) => contradictedKeys.size > 0 && contradictedKeys.has(latin1(keys.keyOf(id))),
+    );
   for (const record of records.filter(({ doubt }) => DAMAGE_UNCERTAINTIES.includes(doubt)))
     yield { key: keyValue.decode(readRecord(record)).key, doubt: record.doubt!, revision: record.main };
   const lastHole = Math.max(lost.at(-1)?.last ?? 0, partial.at(-1)?.last ?? 0);
@@ -120,18 +134,7 @@ function* uncertainKeys({
     const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest[id]!;
     if (doubt && !DAMAGE_UNCERTAINTIES.includes(doubt) && size !== 0)
       yield { key: keys.keyOf(id), doubt, revision: main };
-  }
-}
-
-function* namedKeys(entries: Iterable<WalEntry>, doubt: Uncertainty): Generator<AffectedKey> {
-  for (const entry of entries) {
-    const request = requestIn(entry);
-    const op = request?.leaseRevoke ? undefined : writeOf(request);
-    for (const { requestPut: put, requestDeleteRange: range } of op ? flatten(op) : []) {
-      const key = (put ?? range)?.key.slice();
-      const rangeEnd = range?.rangeEnd.length ? range.rangeEnd.slice() : undefined;
-      if (key) yield { key, rangeEnd, doubt, index: entry.index };
-    }
+    else if (!doubt && isContradicted(id)) yield { key: keys.keyOf(id), doubt: 'conflict', revision: main };
   }
 }
 
@@ -142,27 +145,6 @@ function* deletedKeys(result: Attempt): Generator<AffectedKey> {
     record.decodeRevision(key, 0, key.length);
     if (record.isTombstone)
       yield { key: keyValue.decode(value).key, doubt: 'replayed', revision: record.main };
-  }
-}
-
-/** Yields each key or range once. */
-function* distinct(...lists: Array<Iterable<AffectedKey>>): Generator<AffectedKey> {
-  const seen = new Set<string>();
-  for (const list of lists) {
-    for (const affected of list) {
-      const { key, rangeEnd = new Uint8Array() } = affected;
-      const identity = `${key.length} ${latin1(key)}${latin1(rangeEnd)}`;
-      if (!seen.has(identity)) yield affected;
-      seen.add(identity);
-    }
-  }
-}
-
-function requestIn(entry: WalEntry): ReturnType<typeof v3RequestOf> {
-  try {
-    return v3RequestOf(entry);
-  } catch (error) {
-    return ignoreDamage(error);
   }
 }
 

@@ -2,13 +2,18 @@
  * Decides how to recover: which state is the base, which WAL entries follow, and what is lost. An undamaged base is
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
+import { fromLatin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
+import { CorruptError, ignoreDamage, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
+import type { AffectedKey } from '../state/losses.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
+import { BoltView } from '../store/backend/bolt-view.ts';
+import { Overlay } from '../store/backend/overlay.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
 import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
@@ -70,10 +75,14 @@ export async function planRecovery(
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
-  const [earlier] = derived.filter(({ origin }) => !isEdited(origin)).sort((a, b) => indexOf(b) - indexOf(a));
+  const [earlier] = derived
+    .filter(({ origin }) => !isEdited(origin))
+    .sort((a, b) => indexOf(b) - indexOf(a) || b.origin!.revision - a.origin!.revision);
   const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
-      if (earlier && error instanceof ToolError && error.code === 'recover.nothing') return undefined;
+      const isEmpty =
+        error instanceof ToolError && ['recover.nothing', 'mvcc.compacted'].includes(error.code);
+      if (earlier && isEmpty) return undefined;
       throw error;
     },
   );
@@ -83,8 +92,49 @@ export async function planRecovery(
     applied ?? 0,
     ...wals.map(({ wal }) => (earlier?.origin!.isLossy ? 0 : wal.lastIndex)),
   );
-  if (plan && (!earlier || options.until || indexOf(earlier) <= reached)) return plan;
-  return await planFrom({ databases: [earlier!], wals: [], derived: [], warnings }, options, pacer);
+  // A restore numbers the entries anew, so a higher index alone does not make it later.
+  const isEarlierAhead =
+    earlier && indexOf(earlier) > reached && earlier.origin!.revision >= (plan?.revision ?? 0);
+  const keepsPlan = plan !== undefined && (options.until !== undefined || !isEarlierAhead);
+  const chosen = keepsPlan
+    ? plan
+    : await planFrom({ databases: [earlier!], wals: [], derived: [], warnings }, options, pacer);
+  // A backup whose SHA-256 is right, but which a WAL contradicts, may be of another history.
+  const refuted = databases.filter(({ digest, damage }) => digest === 'good' && damage);
+  const unused = options.until ? [] : [...refuted, ...derived.filter((one) => keepsPlan || one !== earlier)];
+  const rivals = [
+    ...unused.map(({ lenient }) => new BoltView(lenient)),
+    ...(plan && !keepsPlan ? [plan.rows] : []),
+  ];
+  const disputed = await findDisputedKeys(chosen.rows, rivals, pacer);
+  return {
+    ...chosen,
+    *affectedKeys(guessedIndex) {
+      yield* chosen.affectedKeys(guessedIndex);
+      yield* disputed;
+    },
+  };
+}
+
+/** Returns the keys of which a state that was not used has another record. */
+async function findDisputedKeys(
+  rows: BackendView,
+  rivals: readonly BackendView[],
+  pacer: Pacer,
+): Promise<AffectedKey[]> {
+  if (rivals.length === 0) return [];
+  const all = { key: new Uint8Array(), end: new Uint8Array() };
+  const own = await MvccStore.open(new Overlay(rows), pacer);
+  const keys: AffectedKey[] = [];
+  for (const rival of rivals) {
+    const other = await MvccStore.open(new Overlay(rival), pacer).catch(ignoreDamage);
+    for (const head of other?.heads(all) ?? []) {
+      const key = fromLatin1(head.key);
+      if (own.heads({ key, end: undefined })[0]?.modRevision !== head.modRevision)
+        keys.push({ key, doubt: 'conflict' });
+    }
+  }
+  return keys;
 }
 
 type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warnings'>;
@@ -250,6 +300,8 @@ async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | un
   for (const database of exact?.isAtGoal === false ? planning.databases : [])
     isSalvaged ||= await mayBeLater(database, exact!, planning.pacer);
   const salvaged = isSalvaged ? await fromSalvage(exact, job) : undefined;
+  // A state whose last entry is unknown may lie past the goal.
+  if (salvaged && !salvaged.isAtGoal && !salvaged.point && goal.index < Infinity) return exact;
   if (!salvaged || !exact) return salvaged ?? exact;
   const lead = salvaged.revision - exact.revision || (salvaged.point?.index ?? 0) - (exact.point?.index ?? 0);
   return lead > 0 ? salvaged : exact;
@@ -337,7 +389,7 @@ function nothingLeft({ databases, wals, derived }: Planning): CorruptError {
 
 function compactedAway({ revision, index }: Goal): ToolError {
   const point = revision < Infinity ? `revision ${revision}` : `the state after entry ${index}`;
-  return new ToolError('mvcc.compacted', `${point} was compacted in every input`, {
+  return new ToolError('mvcc.compacted', `${point} is compacted or lost in every input`, {
     hint: 'add a backup from before that point to the inputs; the WAL then fills the rest',
   });
 }

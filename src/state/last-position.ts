@@ -4,6 +4,7 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
 import { eachPage, type PagedFile } from '../format/bolt/page-scan.ts';
 import type { Page } from '../format/bolt/page.ts';
+import type { Pair } from '../store/backend/backend.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { RecordView } from '../store/mvcc/record.ts';
@@ -21,13 +22,40 @@ export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
   const last = { revision: 0, index: 0 };
   const record = new RecordView();
   await eachPage(file, undefined, (page) => {
-    if (page.selfId !== page.id || !page.isLeaf || page.count === 0) return;
-    if (HEADER_SIZE + page.count * ELEMENT_SIZE > page.size) return;
+    if (!isReadableLeaf(page)) return;
     const revision = lastRevisionIn(page, record);
     last.revision = Math.max(last.revision, revision);
     if (revision === 0) last.index = Math.max(last.index, consistentIndexIn(page));
   });
   return last;
+}
+
+/** Calls `visit` for each intact put that lies within one page, free or not, until it returns false. */
+export async function scanPuts(
+  file: PagedFile,
+  visit: (row: Pair, revision: number) => boolean,
+): Promise<void> {
+  const record = new RecordView();
+  let isWanted = true;
+  await eachPage(file, undefined, (page) => {
+    for (let i = 0; isWanted && isReadableLeaf(page) && i < page.count; i++) {
+      const { bytes } = page;
+      const valueStart = page.keyStart(i) + page.keySize(i);
+      const valueEnd = valueStart + page.valueSize(i);
+      if (
+        valueEnd > page.start + page.size ||
+        record.decodeRevision(bytes, page.keyStart(i), page.keySize(i))
+      )
+        continue;
+      if (record.decodeValue(bytes, valueStart, valueEnd) || record.modRevision !== record.main) continue;
+      isWanted = visit({ key: page.key(i), value: bytes.subarray(valueStart, valueEnd) }, record.main);
+    }
+  });
+}
+
+function isReadableLeaf(page: Page): boolean {
+  const hasRoom = HEADER_SIZE + page.count * ELEMENT_SIZE <= page.size;
+  return page.selfId === page.id && page.isLeaf && page.count > 0 && hasRoom;
 }
 
 /** A revision counts only if its value or its predecessor confirms it, or if its value is in other pages. */

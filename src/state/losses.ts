@@ -1,5 +1,9 @@
 /** The terms in which a recovery reports what it could not save. */
+import { latin1 } from '../bytes/memory/order.ts';
+import { flatten, REVOCATION } from '../check/agreement/writes.ts';
+import type { WalEntry } from '../member/effective-wal.ts';
 import type { RevisionRange } from './ranges.ts';
+import { writeIn } from './shared-history.ts';
 
 /** Data that is lost or may be lost. */
 export interface Loss {
@@ -52,7 +56,7 @@ export const UNCERTAINTIES = {
   'page-scan': 'may be old or deleted, because only the page scan found the record',
   'may-be-deleted': 'may be old or deleted, because only an older input has the record',
   rebuilt: 'rebuilt from the WAL, so the version and the create revision may differ',
-  'zero-sector': 'the value includes a sector of zeros and may be damaged',
+  'zero-sector': 'the value includes a zeroed or stale sector and may be damaged',
   conflict: 'the inputs disagree about this record',
   history: 'the record contradicts the history of the key and may be damaged',
   replayed: 'written to an incomplete state, so the outcome or the revision may differ',
@@ -98,4 +102,30 @@ export function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[]
     if (group.count++ < EXAMPLES_MAX) group.examples.push(key);
   }
   return [...groups.values()];
+}
+
+/** Yields the keys and ranges that the entries can write. The revocation of a lease names none. */
+export function* namedKeys(entries: Iterable<WalEntry>, doubt: Uncertainty): Generator<AffectedKey> {
+  for (const entry of entries) {
+    const op = writeIn(entry);
+    if (op === REVOCATION) continue;
+    for (const { requestPut: put, requestDeleteRange: range } of op ? flatten(op) : []) {
+      const key = (put ?? range)?.key.slice();
+      const rangeEnd = range?.rangeEnd.length ? range.rangeEnd.slice() : undefined;
+      if (key) yield { key, rangeEnd, doubt, index: entry.index };
+    }
+  }
+}
+
+/** Yields each key or range once. */
+export function* distinct(...lists: Array<Iterable<AffectedKey>>): Generator<AffectedKey> {
+  const seen = new Set<string>();
+  for (const list of lists) {
+    for (const affected of list) {
+      const { key, rangeEnd = new Uint8Array() } = affected;
+      const identity = `${key.length} ${latin1(key)}${latin1(rangeEnd)}`;
+      if (!seen.has(identity)) yield affected;
+      seen.add(identity);
+    }
+  }
 }

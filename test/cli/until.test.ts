@@ -161,7 +161,7 @@ test('points to recover if only the WAL holds the revision', async () => {
 });
 
 const UNREACHABLE: ReadonlyArray<[input: string, until: string, message: string]> = [
-  [BACKUP, '100', 'revision 100 was compacted in every input'],
+  [BACKUP, '100', 'revision 100 is compacted or lost in every input'],
   [BACKUP, '363', 'revision 363 is in the future: the inputs end at revision 362'],
   [BACKUP, 'index:300', 'cannot determine the revision after entry 300: there is no WAL'],
   [BACKUP, 'before-delete:shop', 'cannot find a deletion of key "shop" since the compaction at revision 182'],

@@ -160,7 +160,18 @@ test('is only CONSISTENT with the WAL of a minority', async (t) => {
   const member = await memberWith(t, ...puts(3));
   for (const id of [7n, 8n]) addVoter(member, id);
   const { verdict, limits } = await run(t, [await member.directory()]);
-  assert.deepEqual([verdict, limits], ['CONSISTENT', ['only 1 of 3 voters can show the end']]);
+  assert.deepEqual(
+    [verdict, limits],
+    ['CONSISTENT', ['the inputs hold the end of the WAL for 1 of 3 voters']],
+  );
+});
+
+test('does not count the WAL of a member that never had a leader', async (t) => {
+  const member = await memberWith(t, ...puts(3));
+  for (const id of [7n, 8n]) addVoter(member, id);
+  const recreated = await SimulatedMember.open(t, 7n);
+  const wal = walPath(await recreated.directory({ clusterId: MEMBER.id + 1n }));
+  assert.equal((await run(t, [await member.directory(), wal])).verdict, 'CONSISTENT');
 });
 
 test('scans a newer backup without meta pages, although an old directory is whole', async (t) => {

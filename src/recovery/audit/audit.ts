@@ -92,7 +92,7 @@ async function auditClaim(
   const confirmedRevision = await auditDatabases(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source) await auditAccounts(audit, source);
-  auditEnd(audit, source !== undefined);
+  await auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
   if (source && isRolledBack(source, audit)) await auditRollback(source, audit);

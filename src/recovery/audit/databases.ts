@@ -1,11 +1,14 @@
 /** Places every database before or after the result, and requires that it agrees with the result or is explained. */
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { isDeepStrictEqual } from 'node:util';
-import { fromLatin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Loss } from '../../state/losses.ts';
-import { lastWritesOf, leadsTo, shareMember } from '../../state/shared-history.ts';
+import { lastWritesOf, leadsTo, rowsAt, shareMember } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
@@ -20,7 +23,16 @@ import {
   type PlacedState,
   placeState,
 } from '../../state/comparison.ts';
+import { scanPuts } from '../../state/last-position.ts';
+import type { Pair } from '../../store/backend/backend.ts';
+import { RecordView } from '../../store/mvcc/record.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
 import type { DatabaseWitness, WalWitness } from './witnesses.ts';
+
+/** Number of records of a damaged database that are looked up in the result. */
+const COMPARED_RECORDS_MAX = 100_000;
+/** Number of differing records from which damage is not a likely cause. */
+const FOREIGN_RECORDS_MIN = 3;
 
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */
 export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
@@ -31,12 +43,50 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
     const isSource = name === source?.witness?.name && audit.claim.source?.kind === 'live';
     const isCompared =
       source !== undefined && !isSource && damage === undefined && (!origin || isEdited(origin));
-    const loss = isSource && damage === undefined ? undefined : placeDatabase(database, audit, isSource);
+    const loss =
+      isSource && damage === undefined
+        ? undefined
+        : placeDatabase(database, audit, { isSource, isProven: source !== undefined });
     if (loss) audit.losses.push(loss);
+    else if (source && !isSource && damage !== undefined && (await hasForeignRecords(database, audit)))
+      audit.losses.push({
+        kind: 'history',
+        message: `${name} is damaged, but is of another history and may hold other keys`,
+      });
     else if (isCompared && (await agrees(database, audit, source)) && !isCopy(database, source.witness))
       confirmedRevision = Math.max(confirmedRevision, database.revision);
   }
   return confirmedRevision;
+}
+
+/**
+ * Returns whether the readable records of a damaged database differ from the result in more than damage explains: they
+ * have other keys at the same revisions, or most of them have other values.
+ */
+async function hasForeignRecords(
+  { source, metas, member }: DatabaseWitness,
+  { result, ownWals, pacer }: AuditCase,
+): Promise<boolean> {
+  if (member?.wal && ownWals.has(member.wal)) return false;
+  const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  let count = 0;
+  const compare = ({ key, value }: Pair, revision: number): boolean => {
+    const own = result.rows.get('key', key);
+    if (own && compareBytes(own, value) === 0) equal.add(revision);
+    else if (own) {
+      different.add(revision);
+      if (compareBytes(keyValue.decode(own).key, keyValue.decode(value).key) !== 0) renamed.add(revision);
+    }
+    return ++count < COMPARED_RECORDS_MAX;
+  };
+  // A page scan does not find a small bucket, which lies inside the root page.
+  if (metas) {
+    const visit = (record: RecordView, row: Pair): boolean =>
+      record.isTombstone || record.isEmpty || compare(row, record.main);
+    await eachRecord(new BoltView(source), { pacer }, visit).catch(ignoreDamage);
+  }
+  await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
+  return renamed.size >= FOREIGN_RECORDS_MIN || different.size >= Math.max(FOREIGN_RECORDS_MIN, equal.size);
 }
 
 function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
@@ -44,7 +94,11 @@ function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | und
 }
 
 /** Returns a loss if the database is later than the result, or of a history that the result does not descend from. */
-function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: boolean): Loss | undefined {
+function placeDatabase(
+  database: DatabaseWitness,
+  audit: AuditCase,
+  { isSource, isProven }: { isSource: boolean; isProven: boolean },
+): Loss | undefined {
   const { name, schema, origin, damage, revision, index } = database;
   const { result, claim } = audit;
   const isOtherCluster = schema !== undefined && !shareMember(schema, result.schema);
@@ -56,7 +110,9 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
     };
   // A restore numbers the entries anew, so the order by entry can differ from the order by revision.
   const isRenumbered =
-    damage === undefined && (index - result.index) * (revision - result.revision) < 0 && !origin;
+    (damage === undefined || !(isProven || database.isOpen)) &&
+    (index - result.index) * (revision - result.revision) < 0 &&
+    !origin;
   const isOtherHistory =
     isOtherCluster ||
     isRenumbered ||
@@ -65,14 +121,16 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
   const isOwn =
     database.member?.wal !== undefined && audit.ownWals.has(database.member.wal) && !isOtherCluster;
   if (isOtherHistory && !isOwn) {
-    const isAncestor = revision <= result.revision && mayDescend(audit, database);
+    // Only the comparison with a proven result can confirm an ancestor, and a salvage may have taken its records.
+    const isAncestor = isProven && revision <= result.revision && mayDescend(audit, database);
     if (isAncestor || (claim.until && !isOtherCluster && revision > result.revision)) return undefined;
     return { kind: 'history', message: `${name} is of another history, and may hold later writes` };
   }
-  // The revision of a partial recovery is raised. An undamaged file at the same revision is compared instead.
+  // An undamaged file at the same revision is compared instead.
   const isLater =
     origin && !isEdited(origin)
-      ? index > result.index && !isJudgedByWal(database, audit)
+      ? (index > result.index || (revision > result.revision && !endsInBump(database))) &&
+        !isJudgedByWal(database, audit)
       : revision > result.revision || (damage !== undefined && index > result.index);
   if (!isLater || claim.until) return undefined;
   const position = revision > result.revision ? `revision ${revision}` : `entry ${index}`;
@@ -80,6 +138,11 @@ function placeDatabase(database: DatabaseWitness, audit: AuditCase, isSource: bo
     kind: 'later-writes',
     message: `writes after revision ${result.revision} are missing: ${name} reaches ${position}`,
   };
+}
+
+/** Returns whether the revision was raised, as after a replay behind a gap. It then says nothing about the position. */
+function endsInBump({ source, revision }: DatabaseWitness): boolean {
+  return rowsAt(new BoltView(source), revision)?.[0]?.value.length === 0;
 }
 
 /** Returns whether a derived backup ends in entries that a WAL still has, and that may never have been committed. */

@@ -1,18 +1,20 @@
 /** Places every WAL, and proves that no write was acknowledged after the result. */
 import { listNames } from '../../bytes/disk/directory.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { countWrites } from '../../check/agreement/writes.ts';
+import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
-import type { EntrySpan } from '../../member/effective-wal.ts';
-import type { Loss } from '../../state/losses.ts';
-import { compareWals } from '../../state/shared-history.ts';
+import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
+import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
+import { findAnchors } from '../../state/rebuild/anchors.ts';
+import { compareWals, writeIn } from '../../state/shared-history.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
-import type { WalWitness } from './witnesses.ts';
+import type { DatabaseWitness, WalWitness } from './witnesses.ts';
 
 /** Records the losses that the WALs show, and the limits on what is known about the end. */
-export function auditEnd(audit: AuditCase, isProven: boolean): void {
+export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
   const { witnesses, result, claim, losses, limits } = audit;
   const wals = witnesses.wals.filter((one) => !isProven || isOfHistory(one, audit));
   if (claim.until) return;
@@ -23,10 +25,18 @@ export function auditEnd(audit: AuditCase, isProven: boolean): void {
     });
   const endLosses = new Map(wals.map((one) => [one, findEndLoss(one, audit)]));
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
-  const tail = findTail(wals, intact, audit);
+  // A member that has never had a leader may be one that etcd has recreated on an empty directory.
+  const ends = intact.filter(({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index);
+  const tail = findTail(wals, ends, audit);
   if (tail) losses.push(tail);
   const gap = findGap(wals, audit);
   if (gap) later(gap);
+  for (const one of isProven ? wals : []) {
+    if (await isPlaced(one, audit)) continue;
+    later(`nothing shows that ${one.name} is older`);
+    for (const key of distinct(namedKeys(one.wal.entries({ after: 0, upTo: Infinity }), 'not-applied')))
+      audit.keys.push(key);
+  }
 
   const open = [
     ...witnesses.unreadable,
@@ -38,7 +48,7 @@ export function auditEnd(audit: AuditCase, isProven: boolean): void {
     ),
   ];
   const isReached = intact.some(({ wal }) => wal.lastIndex >= result.index);
-  if (isReached) limits.push(...open);
+  if (isReached && isProven) limits.push(...open);
   else open.forEach(later);
   const reachedIds = wals.flatMap(({ wal }) =>
     wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
@@ -48,9 +58,9 @@ export function auditEnd(audit: AuditCase, isProven: boolean): void {
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
   else if (limits.length === 0 && isMajority(behind, result.schema))
     limits.push('some directories are old copies, because most voters lack a committed entry');
-  else if (!isMajority(intact, result.schema) || !isMajority(intact, withPromotedLearners(result.schema)))
+  else if (!isMajority(ends, result.schema) || !isMajority(ends, withPromotedLearners(result.schema)))
     limits.push(
-      `only ${countVoters(intact, result.schema)} of ${plural(voterCount, 'voter')} can show the end`,
+      `the inputs hold the end of the WAL for ${countVoters(ends, result.schema)} of ${plural(voterCount, 'voter')}`,
     );
   else if (
     wals.some(({ wal }) =>
@@ -92,6 +102,33 @@ function isOfHistory(one: WalWitness, { result, ownWals, losses }: AuditCase): b
   if (isOther)
     losses.push({ kind: 'history', message: `${name} is of another history, and may hold later writes` });
   return !isOther;
+}
+
+/**
+ * Returns whether the indexes of a WAL can be compared with that of the result. A restore numbers the entries anew, so a
+ * WAL that is not tied to the result needs a database that places it, or a write that the result has.
+ */
+async function isPlaced(one: WalWitness, audit: AuditCase): Promise<boolean> {
+  const { witnesses, result, ownWals, pacer } = audit;
+  const { wal, member } = one;
+  if (ownWals.has(one) || isFromStart(wal)) return true;
+  const entriesAfter = (after: number): Iterable<WalEntry> => wal.entries({ after, upTo: result.index });
+  const isEarlier = (database: DatabaseWitness): boolean =>
+    database.damage === undefined &&
+    database.revision + countCertainRevisions(entriesAfter(database.index)) <= result.revision;
+  const own = witnesses.databases.filter((database) => member !== undefined && database.member === member);
+  if (own.some(isEarlier) || countWrites(entriesAfter(0)) === 0) return true;
+  const anchors = await findAnchors(result.rows, entriesAfter(0), pacer).catch(ignoreDamage);
+  return anchors !== undefined && anchors.length > 0;
+}
+
+function countCertainRevisions(entries: Iterable<WalEntry>): number {
+  let count = 0;
+  for (const entry of entries) {
+    const op = writeIn(entry);
+    if (op && mustWrite(op)) count++;
+  }
+  return count;
 }
 
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */

@@ -1,12 +1,13 @@
 /** Finds the live values of the source that no checksum and no second copy cover. */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { flatten } from '../../check/agreement/writes.ts';
+import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
+import { damageBetween, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { COMPARE_RESULT, COMPARE_TARGET, type PutRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
+import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
+import type { PutRequest } from '../../format/proto/rpcpb.ts';
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
@@ -40,8 +41,7 @@ export async function auditValues(
     to: encodeRevision(source.revision + 1, 0),
   };
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
-  /** The revision of each value that no put matches, although one has its key and its size. */
-  const unmatched = new Map<string, number>();
+  const unmatched: UnmatchedRecord[] = [];
   let count = 0;
   await eachRecord(
     source.rows,
@@ -53,16 +53,16 @@ export async function auditValues(
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;
-      if (includesDigest(written, shapeOf(key, content))) unmatched.set(latin1(key), record.main);
+      const isSimilar = shapesOf(key, content).some((shape) => includesDigest(written, shape));
+      if (isSimilar) unmatched.push({ key: latin1(key), revision: record.main, sub: record.sub });
       if (hasZeroPages(content)) keys.push({ key: key.slice(), doubt: 'zero-sector', revision: record.main });
     },
     range,
   );
   const refuted = new Set<string>();
-  for (const { wal } of audit.ownWals) {
-    for (const key of await findAltered(unmatched, wal, source, pacer)) refuted.add(key);
-    for (const key of await findOverwritten(live, wal, source, pacer)) refuted.add(key);
-  }
+  for (const { wal } of unmatched.length > 0 ? audit.ownWals : [])
+    for (const span of wal.spans().filter(isCertainSpan))
+      for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);
   if (refuted.size > 0)
     losses.push({
       kind: 'values',
@@ -79,72 +79,60 @@ export async function auditValues(
   return count;
 }
 
-/** Returns the keys among `unmatched` whose write must be in the WAL, because it holds all entries around their revision. */
-async function findAltered(
-  unmatched: ReadonlyMap<string, number>,
-  wal: EffectiveWal,
-  source: ProvenSource,
-  pacer: Pacer,
-): Promise<string[]> {
-  const altered: string[] = [];
-  for (const span of unmatched.size > 0 ? wal.spans().filter(isCertainSpan) : []) {
-    const entries = span.entries({ after: 0, upTo: source.index });
-    const anchors = (await findAnchors(source.rows, entries, pacer).catch(ignoreDamage)) ?? [];
-    const first = anchors[0]?.revision ?? Infinity;
-    const last = span.termAt(source.index) === undefined ? (anchors.at(-1)?.revision ?? 0) : source.revision;
-    const keys = new Set(
-      [...unmatched].flatMap(([key, revision]) => (first < revision && revision <= last ? key : [])),
-    );
-    // A put that keeps the value can carry it over from before the WAL.
-    for (const put of putsIn(span)) if (put.ignoreValue) keys.delete(latin1(put.key));
-    for (const key of keys) altered.push(key);
-  }
-  return altered;
+/** A live record that no put matches, although one has its key and size, or its value. */
+interface UnmatchedRecord {
+  key: string;
+  revision: number;
+  sub: number;
 }
 
 /**
- * Returns the live keys that an applied entry must have changed, as a stale page can hide it. The entry is a deletion
- * that no put follows, or a write that is guarded by the very revision which the key still has.
+ * Returns the `latin1` keys of the records that differ from their write. A put counts as that write only if its place
+ * among the anchors fits, because the WAL also holds puts that failed.
  */
-async function findOverwritten(
-  live: MvccStore,
-  wal: EffectiveWal,
+async function findAltered(
+  unmatched: readonly UnmatchedRecord[],
+  span: EntrySpan,
   source: ProvenSource,
   pacer: Pacer,
 ): Promise<Set<string>> {
-  const keys = new Set<string>();
-  const { schema, index, revision } = source;
-  const mayBeRejected = schema.isAuthEnabled || schema.alarms.length > 0;
-  if (mayBeRejected || wal.termAt(index) === undefined || index <= wal.lastForcedIndex) return keys;
-  for (const entry of wal.entries({ after: wal.cluster.lastAccessChange, upTo: index })) {
-    const op = writeIn(entry);
-    for (const { requestPut: put } of op ? flatten(op) : []) if (put) keys.delete(latin1(put.key));
-    const { key, guard } = (op && certainChangeOf(op)) ?? {};
-    const stored = key && live.heads({ key, end: undefined })[0]?.modRevision;
-    if (stored && stored <= revision && stored === (guard ?? stored)) keys.add(latin1(key));
+  const entries = span.entries({ after: 0, upTo: source.index });
+  const anchors = (await findAnchors(source.rows, entries, pacer).catch(ignoreDamage)) ?? [];
+  const first = anchors[0]?.revision ?? Infinity;
+  const last = span.termAt(source.index) === undefined ? (anchors.at(-1)?.revision ?? 0) : source.revision;
+  const stored = ({ revision, sub }: UnmatchedRecord): KeyValue =>
+    keyValue.decode(source.rows.get('key', encodeRevision(revision, sub))!);
+  const byShape = new Map<number, UnmatchedRecord>();
+  for (const record of unmatched) {
+    const { key, value } = stored(record);
+    for (const shape of shapesOf(key, value)) byShape.set(shape, record);
+  }
+  const [altered, inherited] = [new Set<string>(), new Set<string>()];
+  for (const { put, index } of putsIn(span, source.index)) {
+    // A put that keeps the value can carry it over from before the WAL.
+    if (put.ignoreValue) inherited.add(latin1(put.key));
+    const before = anchors[partitionPoint(anchors, (anchor) => anchor.index < index) - 1]?.revision ?? 0;
+    for (const record of shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? [])) {
+      if (record.revision <= before) continue;
+      const { key, value } = stored(record);
+      const isInSpan = first < record.revision && record.revision <= last;
+      const isDistinctive = value.length >= DISTINCTIVE_BYTES;
+      const isAltered =
+        latin1(put.key) === record.key
+          ? isInSpan || (isDistinctive && damageBetween(put.value, value))
+          : (isInSpan || isDistinctive) && damageBetween(put.key, key);
+      if (isAltered) altered.add(record.key).add(latin1(put.key));
+    }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
-  return keys;
+  for (const key of inherited) altered.delete(key);
+  return altered;
 }
 
-/** Returns the one key that an operation deletes, or writes if that key has the mod revision `guard`. */
-function certainChangeOf(op: RequestOp): { key: Uint8Array; guard?: number } | undefined {
-  const { compare = [], success = [op] } = op.requestTxn ?? {};
-  const { requestPut: put, requestDeleteRange: range } = success[0] ?? {};
-  const isPlain = put ? !put.lease && compare.length > 0 : range?.key.length && range.rangeEnd.length === 0;
-  if (!isPlain || success.length > 1 || compare.length > 1) return undefined;
-  const { key } = (put ?? range)!;
-  const [guard] = compare;
-  if (!guard) return { key };
-  const isOwn = compareBytes(guard.key, key) === 0 && guard.rangeEnd.length === 0;
-  const isEqual = guard.target === COMPARE_TARGET.mod && guard.result === COMPARE_RESULT.equal;
-  return isOwn && isEqual ? { key, guard: Number(guard.modRevision ?? 0n) } : undefined;
-}
-
-function* putsIn(span: EntrySpan): Generator<PutRequest> {
-  for (const entry of span.entries({ after: 0, upTo: Infinity })) {
+function* putsIn(span: EntrySpan, upTo: number): Generator<{ put: PutRequest; index: number }> {
+  for (const entry of span.entries({ after: 0, upTo })) {
     const op = writeIn(entry);
-    for (const { requestPut } of op ? flatten(op) : []) if (requestPut) yield requestPut;
+    for (const { requestPut: put } of op ? flatten(op) : []) if (put) yield { put, index: entry.index };
   }
 }
 
@@ -153,17 +141,19 @@ function digestOf(key: Uint8Array, value: Uint8Array): number {
   return crc32c(value, crc32c(key)) * 2 ** 20 + (crc32c(key, value.length) >>> 12);
 }
 
-/** Returns a digest of the key and the size of a put. It is negative, unlike that of its content. */
-function shapeOf(key: Uint8Array, value: Uint8Array): number {
-  return -1 - (crc32c(key) * 2 ** 20 + (value.length % 2 ** 20));
+/** Returns the digests that survive damage in the value, and damage in the key. They are negative, unlike that of a put. */
+function shapesOf(key: Uint8Array, value: Uint8Array): number[] {
+  const shapeOf = (intact: Uint8Array, other: Uint8Array): number =>
+    -1 - (crc32c(intact) * 2 ** 20 + (other.length % 2 ** 20));
+  return [shapeOf(key, value), shapeOf(value, key)];
 }
 
 /** Returns the sorted digests of all puts in the result's WALs. */
 async function digestsOfPuts({ ownWals, pacer }: AuditCase): Promise<Float64Array> {
   const digests: number[] = [];
   for (const span of [...ownWals].flatMap(({ wal }) => wal.spans().filter(isCertainSpan))) {
-    for (const { key, value } of putsIn(span)) {
-      digests.push(digestOf(key, value), shapeOf(key, value));
+    for (const { put } of putsIn(span, Infinity)) {
+      digests.push(digestOf(put.key, put.value), ...shapesOf(put.key, put.value));
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
   }

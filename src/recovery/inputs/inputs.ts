@@ -85,8 +85,11 @@ export class RecoveryInputs implements Disposable {
     );
     const databases = this.databases.filter((one) => !derived.includes(one));
     for (const database of derived) {
-      const isRivaled = !isEdited(database.origin) && derived.length > 1;
-      if (!isRivaled && !hasOldHistory(database.origin!, { databases, wals: this.wals })) continue;
+      const { origin } = database;
+      const isRivaled = isEdited(origin)
+        ? origin!.isLossy && derived.some((other) => isEdited(other.origin) && !other.origin!.isLossy)
+        : derived.length > 1;
+      if (!isRivaled && !hasOldHistory(origin!, { databases, wals: this.wals })) continue;
       this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
     }
     const [first, ...others] = derived.filter((one) => this.databases.includes(one));

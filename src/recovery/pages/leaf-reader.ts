@@ -62,7 +62,9 @@ export class LeafReader {
     const valueEnd = valueStart + leaf.valueSize(i);
     if (valueEnd > end || view.decodeRevision(bytes, keyStart, leaf.keySize(i))) return undefined;
     // A record that was cut before its lease would still decode. The next revision key or the padding begins with 0.
-    if (valueEnd < end && bytes[valueEnd] !== 0) return undefined;
+    const hasBadEnd = valueEnd < end && bytes[valueEnd] !== 0;
+    // A stale overflow page has other bytes in place of the padding.
+    if (hasBadEnd && (i < count - 1 || leaf.overflow === 0)) return undefined;
     if (view.decodeValue(bytes, valueStart, valueEnd) || !isPlausible(view)) return undefined;
     // A damaged size can make any record look like the empty one of `--bump-revision`.
     if (view.isEmpty && i < count - 1 && leaf.keyStart(i + 1) !== valueEnd) return undefined;
@@ -71,7 +73,8 @@ export class LeafReader {
     const { sectors, digest } = this.#origin;
     if (sectors?.overlaps(offset, size)) return undefined;
     const record = newRecord(view, this.#origin, { offset, size });
-    if (digest !== 'good' && hasZeroSector(bytes, valueStart, record)) record.doubt = 'zero-sector';
+    if (hasBadEnd || (digest !== 'good' && hasZeroSector(bytes, valueStart, record)))
+      record.doubt = 'zero-sector';
     this.#keepHead(record, bytes, valueStart);
     return record;
   }

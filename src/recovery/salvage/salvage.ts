@@ -181,7 +181,10 @@ async function collect(
   const trees = files.flatMap((file) => file.trees).sort(byRecency);
   const [newest] = trees;
   const { revision = 1, compactRevision = -1 } = newest ?? {};
-  const isEndCertain = newest?.isOpenEnded === false && files.every(({ database }) => database.isRootCertain);
+  const isEndCertain =
+    newest?.isOpenEnded === false &&
+    newest.index !== undefined &&
+    files.every(({ database }) => database.isRootCertain);
   const hasHoles =
     hasSkippedPage ||
     lostRevisions(set.records, compactRevision, revision).length +

@@ -3,13 +3,13 @@ import { verify } from '../../../src/check/verify.ts';
 import { RefusedError } from '../../../src/errors.ts';
 import { indexOf } from '../../../src/store/schema/rows.ts';
 import type { Random } from '../../support/mutate.ts';
-import { hasSilentDamage } from './assumptions.ts';
+import { hasSilentDamage, reachOf } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { addDamage, drawStale, type TryOptions } from './draw.ts';
 import { type Input, isIntact, PAGE_SIZE } from './files.ts';
 import { type Fault, matchesOf, uncommittedIn } from './judge.ts';
 import { outcomeOf, type Recovery, type Result } from './recovery.ts';
-import { isSameState, newestOf, viewOf } from './state.ts';
+import { isSameState, newestOf, type TrueEntry, viewOf } from './state.ts';
 
 export interface Try {
   random: Random;
@@ -43,9 +43,9 @@ function compare(kind: string, a: Recovery, b: Recovery): Fault | undefined {
     : { kind, detail: 'the state has changed' };
 }
 
-/** Returns the keys that have their last acknowledged record. */
-function rightKeys(result: Result | undefined, { acknowledged }: Moment): string[] {
-  return [...acknowledged.state.keys].flatMap(([key, record]) =>
+/** Returns the keys that have the record of the true state. */
+function rightKeys(result: Result | undefined, truth: TrueEntry): string[] {
+  return [...truth.state.keys].flatMap(([key, record]) =>
     result?.state.keys.get(key) === record ? key : [],
   );
 }
@@ -82,9 +82,14 @@ const oneMoreInput: Property = async (more, attempt) => {
     return { kind: 'property-3', detail: `input ${position} changes a proven result`, excuse };
   }
   if (more.error instanceof RefusedError && !isAlone) return undefined;
-  const unacknowledged = [...moment.committed].filter(({ serial }) => serial > moment.acknowledged.serial);
-  const tails = [...unacknowledged, ...uncommittedIn(inputs, moment)];
-  const lost = rightKeys(fewer.result, moment).filter((key) => {
+  // A restore that no input knows can have brought back an old record, which does not make it right here.
+  const truth =
+    newestOf(inputs.flatMap((input) => reachOf(input, moment.committed) ?? [])) ?? moment.acknowledged;
+  const later = [...moment.committed].filter(
+    ({ serial, history }) => serial > truth.serial && inputs.some(({ last }) => last.history === history),
+  );
+  const tails = [...later, ...uncommittedIn(inputs, moment)];
+  const lost = rightKeys(fewer.result, truth).filter((key) => {
     const found = more.result?.state.keys.get(key);
     const isInTail = more.result && tails.some(({ state }) => state.keys.get(key) === found);
     return found !== fewer.result!.state.keys.get(key) && !more.result?.names(key) && !isInTail;
@@ -116,8 +121,7 @@ const stalePage: Property = async (_recovery, attempt) => {
   if (findings.every(({ severity }) => severity === 'note')) return undefined;
   const zeros = { ...damage, kind: 'zeroed', bytes: new Uint8Array(PAGE_SIZE) } as const;
   const zeroed = await attempt.run([addDamage(directory, database, zeros)], options);
-  const own = { ...moment, acknowledged: directory.last };
-  const [saved, possible] = [stale, zeroed].map(({ result }) => rightKeys(result, own).length);
+  const [saved, possible] = [stale, zeroed].map(({ result }) => rightKeys(result, directory.last).length);
   return saved! < possible!
     ? { kind: 'property-5', detail: `${saved} keys, but ${possible} with zeros` }
     : undefined;

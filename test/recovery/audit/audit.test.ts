@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
+import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
@@ -14,7 +15,7 @@ import { fixture } from '../../support/fixtures.ts';
 import { copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
-import { compact, puts } from '../../support/workloads.ts';
+import { compact, puts, swap } from '../../support/workloads.ts';
 
 /** Makes the plan in both orders of the inputs. */
 async function plan(...inputs: string[]): Promise<RecoverReport> {
@@ -100,6 +101,15 @@ test('does not drop a member in favor of a backup of another history', async (t)
   await assertDoubted(/differs in 1 key/, await own.directory(), await backupOf(t, other));
 });
 
+test('does not prefer a recreated member to a damaged backup', async (t) => {
+  const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+  lost.apply(...puts(20));
+  recreated.apply(...writes('new', 30));
+  const backup = Buffer.from(sealed(await lost.commit()));
+  backup[backup.length - 1]! ^= 1;
+  await assertDoubted(/another history/, await recreated.directory(), fileOf(t, backup));
+});
+
 test('accepts a stale directory beside a later backup', async (t) => {
   const member = await branch(t, 'a', 3);
   const database = await member.commit();
@@ -164,4 +174,55 @@ test('refuses one separate WAL for several data directories', async (t) => {
   const member = await branch(t, 'a', 1);
   const inputs = [await member.directory(), await member.directory()];
   await assert.rejects(recover(inputs, { walDir: await walOf(member) }, plainContext()), { code: 'usage' });
+});
+
+describe('a record below the compaction, beside a purged WAL', () => {
+  const VALUE = 'a value that no other client writes';
+
+  /** Returns a directory whose WAL begins with `requests`, and whose database has `edit` applied to its text. */
+  async function directoryWith(t: TestContext, requests: Request[], edit: [string, string]): Promise<string> {
+    const member = await branch(t, 'a', 5);
+    const firstIndex = member.lastIndex + 1;
+    member.apply(...requests, put('last', 'v'));
+    member.apply(compact(member.revision));
+    const database = Buffer.from((await member.commit()).toString('latin1').replaceAll(...edit), 'latin1');
+    return await member.directory({ firstIndex, database });
+  }
+
+  const edits: Record<string, [string, string]> = {
+    'a flipped bit in its value': ['no other', 'no othes'],
+    'a flipped bit in its key': ['the-key', 'the-kex'],
+  };
+  for (const [name, edit] of Object.entries(edits)) {
+    test(`is uncertain with ${name}`, async (t) => {
+      await assertDoubted(/contradicts/, await directoryWith(t, [swap('the-key', VALUE, 0)], edit));
+    });
+  }
+
+  test('is proven if the entry that resembles it has failed', async (t) => {
+    const requests = [
+      swap('the-key', VALUE.repeat(2), 0),
+      swap('the-key', `${VALUE}${VALUE.slice(0, -1)}r`, 0),
+    ];
+    await assertProven(await directoryWith(t, requests, ['', '']));
+  });
+
+  for (const [name, request] of Object.entries({
+    deleted: remove('fork1'),
+    'deleted in a range': remove('fork', 'forl'),
+    replaced: swap('fork1', 'new', 13),
+  })) {
+    test(`is damage if an entry has ${name} it`, async (t) => {
+      const member = await branch(t, 'a', 5);
+      const firstIndex = member.lastIndex;
+      member.misapply(request);
+      member.apply(put('last', 'v'));
+      member.apply(compact(member.revision));
+      const { findings } = await verify(await member.directory({ firstIndex }), {});
+      assert.match(
+        findings.map(({ message }) => message).join(),
+        /"fork1" at revision 13 was deleted or replaced/,
+      );
+    });
+  }
 });
