@@ -20,7 +20,7 @@ import { viewSource } from '../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
-import { writeBackup } from './write-backup.ts';
+import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
 export interface RecoverOptions extends RecoveryOptions {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
@@ -92,84 +92,108 @@ function isUnreadable(error: unknown): error is ToolError {
   return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
 
-/**
- * Like `recover`, for inputs that are already open. `unreadable` and `skipped` have a sentence for each other input.
- * `accept` can throw to prevent the writing.
- */
+/** `unreadable` and `skipped` have a sentence for each input that was not opened. */
+type OpenedOptions = RecoverOptions & { unreadable?: readonly string[]; skipped?: readonly string[] };
+
+/** An audited result that is not written yet. It reads from the inputs until it is disposed of. */
+export interface Recovery extends Disposable {
+  report: RecoverReport;
+  affectedKeys(): Iterable<AffectedKey>;
+  /** Writes and verifies the backup. `command` is stored in its origin record. */
+  write(staged: StagedFile, command: string): Promise<WrittenBackup>;
+  /** Throws `backup.changing` if an input has changed since it was opened. */
+  assertUnchanged(): void;
+}
+
+/** Like `recover`, for inputs that are already open. `accept` can throw to prevent the writing. */
 export async function recoverOpened(
   inputs: readonly OpenedInput[],
-  options: RecoverOptions & { unreadable?: readonly string[]; skipped?: readonly string[] },
+  options: OpenedOptions,
   context: Context,
   accept: (plan: RecoverReport) => void = () => {},
 ): Promise<RecoverReport> {
   const began = performance.now();
-  const { signal, progress, disk } = context;
-  const { unreadable = [], skipped = [] } = options;
-  const pacer = new Pacer({ signal, progress: progress?.('reading') });
-  using recoveryInputs = await RecoveryInputs.read(inputs, pacer);
-  const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, {
-    unreadable,
-    pacer,
-    disk,
-  }).catch((error: unknown) => {
-    // A concurrent writer explains any other error.
-    recoveryInputs.assertUnchanged();
-    throw error;
-  });
-  const { base, replay, revision, until, sources } = plan;
-  const losses = [...plan.losses, ...audit.losses].sort(byLossKind);
-  const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
-  function* affectedKeys(): Generator<AffectedKey> {
-    if (verdict === 'PARTIAL') yield* plan.affectedKeys(audit.guessedIndex);
-    yield* audit.keys;
-  }
-  const report: RecoverReport = {
-    paths: inputs.map(({ name }) => name),
-    laterPaths: recoveryInputs.namesBeyond(revision),
-    verdict,
-    limits: audit.limits,
-    uncoveredCount: audit.uncoveredCount,
-    base,
-    replay,
-    revision,
-    until,
-    sources,
-    origin: plan.origin,
-    losses,
-    affected: groupByUncertainty(affectedKeys()),
-    warnings: [...skipped, ...unreadable, ...plan.warnings],
-    backup: undefined,
-    tookMs: 0,
-  };
+  using recovery = await openRecovery(inputs, options, context);
+  const { report } = recovery;
   accept(report);
-
   const staged: StagedFile[] = [];
   const stage = (path: string): StagedFile =>
-    staged[staged.push(stageFile(disk, path, { mode: FILE_MODE })) - 1]!;
+    staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
   try {
     if (options.output !== undefined) {
-      const inputBytes = recoveryInputs.sizeBytes;
-      const rows = new Overlay(plan.rows);
-      const origin = originOfResult(report, {
-        command: 'recover',
-        isExact: audit.isExact,
-        earlier: plan.origin,
-      });
-      const state = { ...schemaOfView(rows, base.path, () => {}), revision };
-      rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
-      const content = { open: () => viewSource(rows, inputBytes), inputBytes };
-      const { sizeBytes, sha256 } = await writeBackup(content, stage(options.output), context);
+      const { sizeBytes, sha256 } = await recovery.write(stage(options.output), 'recover');
       report.backup = { path: options.output, sizeBytes, sha256 };
     }
-    const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), losses);
-    if (options.lost !== undefined) writeLost(shown, affectedKeys(), stage(options.lost));
-    recoveryInputs.assertUnchanged();
+    const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), report.losses);
+    if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
+    recovery.assertUnchanged();
     // The backup is committed last, so it never exists without its list of losses.
     commitAllNew(staged.toReversed());
   } finally {
     discard(staged);
   }
   return { ...report, tookMs: performance.now() - began };
+}
+
+/** Plans and audits a recovery; the caller disposes of it. Throws like `recover`. */
+export async function openRecovery(
+  inputs: readonly OpenedInput[],
+  options: OpenedOptions,
+  context: Context,
+): Promise<Recovery> {
+  const { signal, progress, disk } = context;
+  const { unreadable = [], skipped = [] } = options;
+  const pacer = new Pacer({ signal, progress: progress?.('reading') });
+  const recoveryInputs = await RecoveryInputs.read(inputs, pacer);
+  try {
+    const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, { unreadable, pacer, disk });
+    const { base, replay, revision, until, sources } = plan;
+    const losses = [...plan.losses, ...audit.losses].sort(byLossKind);
+    const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
+    function* affectedKeys(): Generator<AffectedKey> {
+      if (verdict === 'PARTIAL') yield* plan.affectedKeys(audit.guessedIndex);
+      yield* audit.keys;
+    }
+    const report: RecoverReport = {
+      paths: inputs.map(({ name }) => name),
+      laterPaths: recoveryInputs.namesBeyond(revision),
+      verdict,
+      limits: audit.limits,
+      uncoveredCount: audit.uncoveredCount,
+      base,
+      replay,
+      revision,
+      until,
+      sources,
+      origin: plan.origin,
+      losses,
+      affected: groupByUncertainty(affectedKeys()),
+      warnings: [...skipped, ...unreadable, ...plan.warnings],
+      backup: undefined,
+      tookMs: 0,
+    };
+    const write: Recovery['write'] = (staged, command) => {
+      const inputBytes = recoveryInputs.sizeBytes;
+      const rows = new Overlay(plan.rows);
+      const origin = originOfResult(report, { command, isExact: audit.isExact, earlier: plan.origin });
+      const state = { ...schemaOfView(rows, base.path, () => {}), revision };
+      rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
+      return writeBackup({ open: () => viewSource(rows, inputBytes), inputBytes }, staged, context);
+    };
+    const assertUnchanged = (): void => recoveryInputs.assertUnchanged();
+    return {
+      report,
+      affectedKeys,
+      write,
+      assertUnchanged,
+      [Symbol.dispose]: () => recoveryInputs[Symbol.dispose](),
+    };
+  } catch (error) {
+    using failed = recoveryInputs;
+    // A concurrent writer explains any other error.
+    failed.assertUnchanged();
+    throw error;
+  }
 }
 
 /** Throws `mvcc.future` if the inputs are whole, and end before the point that `until` names. */

@@ -10,12 +10,14 @@ import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { describePeers } from '../../member/membership.ts';
+import type { Replay } from '../../member/replay.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { type Audit, auditResult } from '../../recovery/audit/audit.ts';
 import { claimedSource } from '../../recovery/audit/case.ts';
-import { openBase } from '../../state/base.ts';
+import type { RecoveryBaseKind } from '../../recovery/bases.ts';
+import { isDataError, openBase } from '../../state/base.ts';
 import { groupByUncertainty } from '../../state/losses.ts';
-import { DISPUTED_REMEDY, type MemberReplay, replayMember } from '../../state/member-replay.ts';
+import { DISPUTED_REMEDY, replayMember } from '../../state/member-replay.ts';
 import { boltSource } from '../../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../store/schema/origin.ts';
 import type { Version } from '../../store/versions.ts';
@@ -36,11 +38,13 @@ export interface SaveOptions {
   isClusterIdIgnored?: boolean | undefined;
   /** Also applies the entries that are not known to be committed. */
   keepsTail?: boolean | undefined;
-  /** Saves what is left, even if writes at the end of the WAL are skipped or lost. */
+  /** Saves what is left, even if data is lost or may be lost. */
   acceptsLoss?: boolean | undefined;
 }
 
-export interface SaveReport extends MemberReplay, WrittenBackup, Pick<Audit, 'verdict' | 'limits'> {
+export interface SaveReport extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits'> {
+  base: RecoveryBaseKind;
+  warnings: string[];
   /** The verdict as a sentence. */
   summary: string;
   path: string;
@@ -71,7 +75,19 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('saving') });
   try {
-    using base = await openBase(input.files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer });
+    using base = await openBase(files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer }).catch(
+      (error: unknown) => {
+        if (!options.acceptsLoss || !isDamage(error)) throw error;
+        return undefined;
+      },
+    );
+    if (!base)
+      return {
+        ...(await saveRecovered(input, file, options)),
+        path: dataDir,
+        output,
+        tookMs: performance.now() - began,
+      };
     const { rows, replay } = await replayMember(base, { ...options, pacer });
     const { source } = base.database;
     const { keepsTail, targetVersion } = options;
@@ -116,6 +132,49 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   } catch (error) {
     throw advised(error, dataDir, options.walDir);
   }
+}
+
+/** Returns whether the files themselves prevent the replay. */
+function isDamage(error: unknown): boolean {
+  return isDataError(error) && error.code !== 'agreement.cluster' && error.code !== 'backup.changing';
+}
+
+/** Saves what `recover` finds in a directory that has no undamaged base. */
+async function saveRecovered(
+  input: OpenedInput,
+  file: OutputFile,
+  options: Omit<SaveOptions, 'dataDir'>,
+): Promise<Omit<SaveReport, 'path' | 'output' | 'tookMs'>> {
+  const { openRecovery } = await import('../recover.ts');
+  using recovery = await openRecovery([input], options, input.context);
+  const written = await file.write(async (staged) => {
+    const backup = await recovery.write(staged, 'save');
+    recovery.assertUnchanged();
+    return backup;
+  });
+  const { report } = recovery;
+  const { base, verdict, limits, revision } = report;
+  const { index = 0 } = base;
+  const replay = report.replay ?? {
+    from: index,
+    to: index,
+    counts: new Map(),
+    rejected: [],
+    ambiguous: [],
+    disputed: [],
+  };
+  return {
+    ...replay,
+    ...written,
+    base: base.kind,
+    lastIndex: replay.to,
+    revisionBefore: base.revision,
+    revision,
+    verdict,
+    limits,
+    summary: describeVerdict(report),
+    warnings: [...report.warnings, ...describeLosses(report)],
+  };
 }
 
 function lossError(judged: Parameters<typeof describeLosses>[0], dataDir: string): RefusedError {

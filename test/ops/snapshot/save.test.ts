@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { verify } from '../../../src/check/verify.ts';
+import { CorruptError } from '../../../src/errors.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { listSegments } from '../../../src/format/wal/reader.ts';
@@ -12,9 +13,12 @@ import { hashKV } from '../../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';
 import { snapshotStatus } from '../../../src/ops/snapshot/status.ts';
+import { filesIn } from '../../check/directories.ts';
 import { hurry } from '../../check/writer.ts';
 import { appendTo, copyFixture, editRows, treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
+import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { puts } from '../../support/workloads.ts';
 
 type Scope = Parameters<typeof scratch>[0];
 const context = plainContext();
@@ -141,6 +145,23 @@ test('leaves nothing when interrupted', async (t) => {
   const stopped = plainContext({ signal: controller.signal });
   await assert.rejects(saveSnapshot({ dataDir, output }, stopped), { code: 'interrupted' });
   assert.deepEqual(readdirSync(folder), ['data']);
+});
+
+test('saves what is left of a damaged WAL only if the loss is accepted', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(5));
+  const database = await member.commit();
+  member.apply(...puts(20));
+  const dataDir = await member.directory({ database });
+  const [segment] = filesIn(walPath(dataDir)).paths as [string];
+  const bytes = readFileSync(segment);
+  bytes[bytes.findLastIndex((byte) => byte !== 0) - 500]! ^= 1;
+  writeFileSync(segment, bytes);
+  const options = { dataDir, output: join(scratch(t), 'b.db') };
+  await assert.rejects(saveSnapshot(options, plainContext()), CorruptError);
+  const { verdict, revision } = await saveSnapshot({ ...options, acceptsLoss: true }, plainContext());
+  assert.ok(verdict === 'PARTIAL' && revision > 6);
+  assert.equal((await verify(options.output, {})).origin?.isLossy, true);
 });
 
 test('writes no backup if the WAL or the database is damaged', async (t) => {

@@ -8,12 +8,14 @@ import type { ReportEntry } from '../../print/report.ts';
 /** Maximum number of rejected requests printed. The rest are only counted. */
 const SHOWN_REJECTIONS = 10;
 
+const BASES = { ...BASE_NAMES, backup: 'a backup', 'salvaged records': 'the salvaged records' };
+
 /** Returns the text report. */
 export function saveText(report: SaveReport): string {
   const { from, to, lastIndex, rejected } = report;
   let text = `saved ${report.path} as ${report.output}\n`;
   for (const warning of report.warnings) text += line('warning', warning);
-  text += line('base', `${BASE_NAMES[report.base]}, at entry ${from}, revision ${report.revisionBefore}`);
+  text += line('base', `${BASES[report.base]}, at entry ${from}, revision ${report.revisionBefore}`);
   text += line('log', to > from ? `entries ${from + 1} to ${to}: ${requestsText(report)}` : 'nothing to add');
   for (const { index, what, reason } of rejected.slice(0, SHOWN_REJECTIONS))
     text += line('no effect', `entry ${index}, ${what}, as on every member: ${reason}`);
