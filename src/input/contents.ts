@@ -2,12 +2,20 @@
 import { basename, dirname } from 'node:path/posix';
 import { containerOfStart } from '../format/archive/container.ts';
 import { nameWithin } from '../format/archive/reader.ts';
-import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import {
+  DATABASE_NAME,
+  kindOfPath,
+  MEMBER_DIRECTORY,
+  SNAP_DIRECTORY,
+  WAL_DIRECTORY,
+} from '../format/datadir.ts';
 import { isDatabase, isLevelFile } from './file-type.ts';
 
 type Meaning = 'database' | 'packed' | 'other';
 
 export class Contents {
+  /** Whether a manifest says that the database was bundled without its member. */
+  isBareDatabase = false;
   /** Paths that select files. Empty if all files are wanted. */
   readonly #wanted: readonly string[];
   readonly #found = new Map<string, Meaning>();
@@ -68,9 +76,11 @@ export class Contents {
 
   /**
    * Returns the path to select when the archive has only one file. This is the file itself, unless it is a WAL segment
-   * and the user requested its directory.
+   * and the user requested its directory, or it is the database of a member, whose WAL may be elsewhere.
    */
   #meantBy(only: string): string {
+    const isOfMember = `/${only}`.endsWith(`/${MEMBER_DIRECTORY}/${SNAP_DIRECTORY}/${DATABASE_NAME}`);
+    if (isOfMember && !this.isBareDatabase) return [...this.#found.keys()][0]!;
     return (kindOfPath(only) === 'segment' && this.#wantedPart(only)) || only;
   }
 

@@ -9,7 +9,7 @@
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { isDirectory, isFile } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
-import type { Finding } from '../errors.ts';
+import { type Finding, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
@@ -51,6 +51,12 @@ export async function openInput(
   const archive = source
     ? { path: source.label, inner: '', openStream: () => source.open(operand, context) }
     : archiveOf(operand);
+  const walArchive = options.walDir === undefined ? undefined : archiveOf(options.walDir);
+  if (walArchive && walArchive.path !== archive?.path) {
+    throw new UsageError('usage.arguments', `${options.walDir} is in another archive than the database`, {
+      hint: 'unpack that archive, and pass the WAL directory',
+    });
+  }
   if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
   const { Scratch } = await import('./scratch.ts');
@@ -145,6 +151,14 @@ export class OpenedInput implements Disposable {
   /** Returns a string that changes with every write to the WAL or the raft snapshots. */
   fingerprint(): string {
     return fingerprintOf(this.files);
+  }
+
+  /** Throws `usage.arguments` if a WAL directory was given with a file, which would be read without it. */
+  assertWalDirApplies(): void {
+    if (this.walDir === undefined || !this.isFile) return;
+    throw new UsageError('usage.arguments', `--wal-dir needs a data directory, but ${this.name} is a file`, {
+      hint: 'etcdkit recover applies a WAL to a backup',
+    });
   }
 
   /** Throws `CorruptError` if the archive or the LevelDB is damaged. */

@@ -9,6 +9,7 @@ import { containerOf } from '../format/archive/container.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
+import { archiveOf } from './archive.ts';
 import { DisplayNames } from './names.ts';
 import { streamSourceOf } from './sources.ts';
 
@@ -25,6 +26,8 @@ export function linkLooseFiles(paths: readonly string[]): LinkedMember {
   for (const path of paths) {
     const stream = streamSourceOf(path);
     if (stream) throw new UsageError('usage.arguments', `${stream.label} must be bundled by itself`);
+    if (archiveOf(path)?.inner)
+      throw new UsageError('usage.arguments', `${path} is in an archive, which must be bundled by itself`);
     const place = placeOf(path);
     const other = places.get(place);
     if (other !== undefined) {

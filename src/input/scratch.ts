@@ -70,9 +70,10 @@ export class Scratch {
       this.context.disk.makeDirectory(directory, DIRECTORY_MODE);
       const unpacked = await unpack({ ...archive, directory, address, limits }, this.context);
       const { place, rest, damage, sizeBytes } = unpacked;
-      address = unpacked.address;
       this.damage.push(...damage);
       this.names.add(place, name);
+      if (place !== directory) this.names.add(directory, address);
+      address = unpacked.address;
       this.path = place;
       this.manifest = unpacked.manifest;
       this.context.notice?.(`${label}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);

@@ -5,7 +5,15 @@
 import { statSync } from 'node:fs';
 import { basename, join } from 'node:path/posix';
 import { pathArgument } from '../bytes/text/shell.ts';
-import { CorruptError, type Finding, findingOf, type FindingSink, ToolError, UsageError } from '../errors.ts';
+import {
+  CorruptError,
+  type Finding,
+  findingOf,
+  type FindingSink,
+  ToolError,
+  UnsupportedError,
+  UsageError,
+} from '../errors.ts';
 import { type ArchiveLimits, readParts } from '../format/archive/reader.ts';
 import { kindOfPath } from '../format/datadir.ts';
 import { emptyFile } from '../store/database.ts';
@@ -101,6 +109,14 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const counted = damage.filter(
     ({ code, where }) => !isFile || (isAll && manifest) || code !== 'bundle.entry' || where.field === name,
   );
+  const unsupported = counted.find(
+    (finding) => finding.code === 'bundle.entry' && finding.affects === 'format',
+  );
+  if (unsupported)
+    throw new UnsupportedError('bundle.entry', unsupported.message, {
+      where: unsupported.where,
+      hint: UNPACK_HINT,
+    });
   const rest = contents.pathWithin(name);
   if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
   return {
@@ -146,9 +162,7 @@ async function checkSelection(
     isWhole,
   } as const;
   const manifest = await checkBundle(parts, sink, signal);
-  // The bundle of a database file has no WAL. In any other archive, a lone `snap/db` beside a manifest is a member.
-  if (writer.count > 0 && parts.isWanted(MANIFEST_NAME) && manifest?.kind !== 'database')
-    contents.add(prefix + MANIFEST_NAME, new Uint8Array(0));
+  contents.isBareDatabase = manifest?.kind === 'database';
   return manifest;
 }
 

@@ -200,7 +200,8 @@ test('reports several databases and nested archives', async (t) => {
   const half = Buffer.from(bytes).fill(0, 0, 4096);
   assert.deepEqual((await judge([{ name: 'b', bytes: half }])).slice(0, 2), ['DAMAGED', 'backup']);
   const one: Entry = { name: 'member/snap/db', bytes: bytes.subarray(0, -32) };
-  assert.deepEqual(await judge([one]), ['GOOD', 'database']);
+  assert.deepEqual(await judge([one]), ['DAMAGED', 'data directory', 'log.start']);
+  assert.deepEqual(await judge([{ ...one, name: 'db' }]), ['GOOD', 'database']);
   const several = ['UNCHECKED', 'unknown', 'kind.several'];
   assert.deepEqual(await judge([one, { name: 'b', bytes }]), several);
   const backups = ['a', 'b'].map((name) => ({ name, bytes }));

@@ -7,6 +7,7 @@ import {
   RefusedError,
   type Where,
 } from '../../errors.ts';
+import { kindOfPath } from '../datadir.ts';
 import { EntryNames, nameWithin, normalName } from './entry-name.ts';
 
 export interface ArchiveLimits {
@@ -156,13 +157,18 @@ export class Archive {
     return problem === undefined;
   }
 
-  /** Reports an entry that is skipped. If it collides with an earlier part, `where.field` names that part. */
-  leaveOut(name: string, problem: string, where: Where): void {
+  /**
+   * Reports an entry that is skipped. If it collides with an earlier part, `where.field` names that part. A link is
+   * harmless unless it stands for a file of a member. An `unsupported` entry is intact, and another tool can read it.
+   */
+  leaveOut(name: string, problem: string, where: Where, kind?: 'link' | 'unsupported'): void {
     const entryName = normalName(name);
     const field = this.#names.collisionOf(entryName) ?? this.#names.collisionOf(nameWithin(entryName));
+    const isHarmless = kind === 'link' && field === undefined && kindOfPath(entryName) === 'foreign';
     this.note({
       code: 'bundle.entry',
-      severity: 'lossy',
+      severity: isHarmless ? 'note' : 'lossy',
+      ...(kind === 'unsupported' && { affects: 'format' }),
       message: `${quoteName(name)} is left out: ${problem}`,
       where: field === undefined ? where : { ...where, field },
     });

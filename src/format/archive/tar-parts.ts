@@ -20,7 +20,7 @@ export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGene
     const refusal = problemOf(entry);
     const isPart = refusal === undefined && entry.type !== 'directory';
     const part = isPart ? await partWithin(content, { input, archive }) : undefined;
-    if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where);
+    if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where, kindOf(entry));
     else if (part && archive.admit({ name: entry.name, partName: part.name }, where)) yield part;
     await content.passOver();
     await passPadding(input, archive, entry);
@@ -38,6 +38,12 @@ function problemOf(entry: TarEntry): string | undefined {
   if (entry.type === 'directory') return entry.sizeBytes > 0 ? 'it is a directory with content' : undefined;
   if (!FILE_TYPES.has(entry.type ?? '')) return `it is not a regular file (${entry.type ?? 'unknown type'})`;
   return normalName(entry.name) === '' ? 'it has no name' : undefined;
+}
+
+function kindOf({ name, type, isSparse }: TarEntry): 'link' | 'unsupported' | undefined {
+  if (problemOfName(name)) return undefined;
+  if (isSparse) return 'unsupported';
+  return type === 'symlink' || type === 'link' ? 'link' : undefined;
 }
 
 async function passPadding(input: ChunkReader, archive: Archive, { sizeBytes }: TarEntry): Promise<void> {

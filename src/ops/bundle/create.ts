@@ -107,11 +107,7 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       { ...input, name: source, acceptsDamage, opened, madeWith, madeAt },
       context,
     );
-    if (container === 'db.gz') {
-      // Only a manifest can pass on damage that the database itself does not show.
-      opened?.assertSound();
-      assertNothingLost(contents.manifest, source);
-    }
+    if (container === 'db.gz') assertNothingLost(contents.manifest, source);
     const fingerprint = fingerprintOf(contents.input);
     const files = filesOf(contents, container, context);
     const content = {
@@ -185,7 +181,12 @@ async function copyFrom(
   return { path: scratch, cuts: await copyRunningMember(member, scratch, context) };
 }
 
-function assertNothingLost({ log, consistentIndex = 0, kind }: Manifest, source: string): void {
+function assertNothingLost({ log, consistentIndex = 0, kind, damage }: Manifest, source: string): void {
+  if (damage.length > 0) {
+    throw new RefusedError('bundle.manifest', `${source} is damaged, and only a manifest can record that`, {
+      hint: 'bundle it as .tar.gz',
+    });
+  }
   if (kind === 'running member' || log === undefined || log.lastIndex <= consistentIndex) return;
   const message = `the database of ${source} is at entry ${consistentIndex}, and its log goes on to ${log.lastIndex}`;
   throw new RefusedError('bundle.log', `${message}: without the log those writes are lost`, {

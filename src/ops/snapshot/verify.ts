@@ -71,6 +71,7 @@ async function check(
   options: VerifySnapshotOptions,
   onFinding: LayerFindingSink,
 ): Promise<VerifyReport> {
+  input.assertWalDirApplies();
   const { name, path, walDir, databaseCopy, level } = input;
   const { signal, progress } = input.context;
   const { layers, isQuick = false } = options;

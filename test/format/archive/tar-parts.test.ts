@@ -42,9 +42,12 @@ const REFUSED: ReadonlyArray<[entries: Buffer, message: RegExp]> = [
   [tarEntry({ name: 'a\u001b[2J', content: X }), /control/],
   [tarEntry({ name: './/', content: X }), /directory with content/],
   [tarEntry({ name: '.', content: X }), /no name/],
-  [tarEntry({ name: 'hard', type: '1', link: '/etc/shadow' }), /not a regular file \(link/],
-  [tarEntry({ name: 'hard', type: '1', link: 'good', size: '00000000004\0' }), /not a regular file \(link/],
-  [tarEntry({ name: 'soft', type: '2', link: '/etc' }), /symlink/],
+  [tarEntry({ name: 'snap/db', type: '1', link: '/etc/shadow' }), /not a regular file \(link/],
+  [
+    tarEntry({ name: 'snap/db', type: '1', link: 'good', size: '00000000004\0' }),
+    /not a regular file \(link/,
+  ],
+  [tarEntry({ name: 'snap/db', type: '2', link: '/etc' }), /symlink/],
   [tarEntry({ name: 'character', type: '3' }), /character-device/],
   [tarEntry({ name: 'block', type: '4' }), /block-device/],
   [tarEntry({ name: 'pipe', type: '6' }), /fifo/],
@@ -77,6 +80,13 @@ test('skips and reports hostile entries', async (t) => {
     assert.match(findings[0]!.message, message);
     assert.equal(findings[0]!.where.offset, GOOD.length);
   }
+});
+
+test('only notes a link that is not a file of a member', async (t) => {
+  const path = join(scratch(t), 'link.tar');
+  writeFileSync(path, Buffer.concat([GOOD, tarEntry({ name: 'README', type: '2', link: '/etc' }), TAR_END]));
+  const { parts, findings } = await partsOf(path);
+  assert.deepEqual([Object.keys(parts), findings.map(({ severity }) => severity)], [['good'], ['note']]);
 });
 
 /** Entries after which the position of the next header is unknown. */
