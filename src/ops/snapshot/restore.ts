@@ -55,7 +55,7 @@ import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
 import { isBehind, type OldMembers, readDirectoryCluster, readOldMembers } from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
-import { DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
+import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
 import {
   assertFree,
   assertSpace,
@@ -122,7 +122,8 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   assertOptionsApply(input, options);
   requestedBump(options);
   const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
-  if (!isLenient) input.assertSound();
+  // The parts of a bundle have their own digests, even if the database has none.
+  if (input.manifest ? !options.acceptsLoss : !isLenient) input.assertSound();
   for (const { message } of input.damage) context.log.warn({ path }, message);
   if (input.isDirectory) recognise(path, input);
   if (input.isDirectory || options.until) return await restoreRecovered(input, options);
@@ -183,6 +184,7 @@ async function restoreBackup(
   try {
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: options.layout === 'quick' });
+    if (options.layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
     const oldMembers = (await readOldMembers(options.oldDataDirs ?? [], context)).filter(
       (old) => !isBehind(old, facts.state),
     );

@@ -2,7 +2,11 @@
 import { fstatSync, statSync } from 'node:fs';
 import { FileSource, type Source } from '../../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../../bytes/hash/sha256.ts';
-import { CorruptError, ToolError, UnsupportedError } from '../../../errors.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
+import { throwDamage } from '../../../check/agreement.ts';
+import { walkDatabase } from '../../../check/database.ts';
+import { checkSchema } from '../../../check/schema.ts';
+import { CorruptError, type FindingSink, ToolError, UnsupportedError } from '../../../errors.ts';
 import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Database } from '../../../store/database.ts';
@@ -141,4 +145,13 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
     );
   }
   return { rows, state, version, revision: newestRevision(bolt) };
+}
+
+/** Throws the first damage that `verify` finds in the small buckets. The members do not count, since a restore replaces them. */
+export async function assertSchema({ source }: Database, pacer: Pacer): Promise<void> {
+  const report: FindingSink = (finding) => {
+    if (finding.code !== 'schema.membership') throwDamage(finding);
+  };
+  const sinks = { pages: () => {}, content: undefined, schema: report };
+  checkSchema(await walkDatabase(new BoltFile(source), sinks, pacer, { skipsRecords: true }), report);
 }
