@@ -143,10 +143,13 @@ function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, finding
 
 /** Suggests a command only if it would accept the file. */
 function stepForFile(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedStep {
-  if (findings.damageCount === 0) return { kind: 'restore', path, hasDigest: kind === 'backup' };
   const isFullyChecked = findings
     .layers()
     .every(({ layer, status }) => layer === 'log' || status === 'checked');
+  if (findings.damageCount === 0)
+    return isFullyChecked
+      ? { kind: 'restore', path, hasDigest: kind === 'backup' }
+      : { kind: 'check-all-layers', path };
   const otherCount = findings.damageCount - findings.freelistDamageCount;
   if (isFullyChecked && otherCount === 0) return { kind: 'defrag', path };
   const sizeCount = findings.kept.filter(({ code }) => code === 'backup.size').length;

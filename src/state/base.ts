@@ -46,6 +46,8 @@ export interface Base extends Disposable {
   commit: number;
   /** The reason why entries may be missing at the end of the WAL. */
   loss: string | undefined;
+  /** The damage for which the current database was not used. */
+  damage?: CorruptError | undefined;
   /** Messages for the operator about parts of the directory that were not used. */
   warnings: string[];
   /** Throws `backup.changing` if the files have changed since they were opened. */
@@ -59,7 +61,7 @@ export interface BaseOptions {
   pacer: Pacer;
 }
 
-type Choice = Pick<Base, 'kind' | 'database' | 'schema' | 'warnings'>;
+type Choice = Pick<Base, 'kind' | 'database' | 'schema' | 'warnings' | 'damage'>;
 
 /**
  * Opens the base of a directory; the caller closes it. Throws `CorruptError` if no candidate qualifies, and
@@ -132,7 +134,8 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
     const choice = await attempt(() => qualify(kind, openCandidate(), search));
     if (choice instanceof ToolError) continue;
     const warning = `the current database was not used: ${first.message}`;
-    return { ...choice, commit, warnings: [warning, ...choice.warnings] };
+    const damage = first instanceof CorruptError ? first : undefined;
+    return { ...choice, commit, damage, warnings: [warning, ...choice.warnings] };
   }
   throw file || wal.whyIncomplete === undefined ? first : cannotRebuild(first.message, path, wal);
 }

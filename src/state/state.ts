@@ -24,7 +24,13 @@ import type { Context } from '../input/context.ts';
 import { openInput, type OpenedInput } from '../input/input.ts';
 import { type InputPaths, recognise } from '../member/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { assertUnchanged, type Database, openDatabase, startDigest } from '../store/database.ts';
+import {
+  assertHasRoot,
+  assertUnchanged,
+  type Database,
+  openDatabase,
+  startDigest,
+} from '../store/database.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
@@ -148,6 +154,7 @@ export async function readOpenedState<T>(
   { isWalIgnored, ...options }: StateOptions & { isWalIgnored?: boolean },
   read: (state: State) => Promise<T>,
 ): Promise<T> {
+  input.assertWalDirApplies();
   const { damage, context } = input;
   const report = input.withDisplayPaths(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
@@ -257,6 +264,7 @@ async function openState(
   damage: Damage,
   context: Context,
 ): Promise<State> {
+  assertHasRoot(database.source, damage.add);
   const file = new LenientView(database.source, damage.add);
   const log = base && (await withLog(base, file, { path, damage }, context));
   const stored = log?.rows ?? file;
@@ -326,6 +334,7 @@ async function withLog(
   if (isUpToDate(base)) return undefined;
   const { rows, replay } = await replayMember(base, { view, pacer: new Pacer({ signal }) });
   const where = { file: path };
+  if (base.damage) damage.add(findingOf(base.damage, 'lossy'));
   for (const message of describeReplay(replay))
     damage.add({ code: 'log.replay', severity: 'note', where, message });
   if (base.loss !== undefined) damage.add({ code: 'log.tail', severity: 'lossy', where, message: base.loss });

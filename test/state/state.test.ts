@@ -147,7 +147,11 @@ test('reads a copy of a locked database, unaffected by later writes', async () =
 
 test('attributes a missing revision in a damaged file to the damage', async () => {
   const path = join(folder, 'cut.db');
-  writeFileSync(path, readFileSync(fixture('snap/snap-3.6.db')).subarray(0, 25_000));
+  const bytes = readFileSync(fixture('snap/snap-3.6.db'));
+  writeFileSync(path, bytes.subarray(0, 25_000));
+  await assert.rejects(see(path, { revision: 14 }), /its root page is damaged/);
+  const { root } = new BoltFile(new MemorySource(bytes)).bucket('key')!;
+  writeFileSync(path, bytes.fill(0, root * 4096, (root + 1) * 4096));
   await assert.rejects(see(path, { revision: 14 }), (error) => {
     assert.ok(error instanceof CorruptError);
     assert.equal(error.code, 'mvcc.future');

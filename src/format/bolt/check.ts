@@ -161,7 +161,7 @@ export class PageChecker {
       this.found(
         'bolt.page.flags',
         page,
-        `page ${id} is a ${pageTypeName(flags)} page, expected branch or leaf`,
+        `page ${id} has the type ${pageTypeName(flags)}, expected branch or leaf`,
         8,
       );
       return false;

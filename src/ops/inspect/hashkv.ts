@@ -30,6 +30,8 @@ export async function hashKV(path: string, options: HashKVOptions, context: Cont
 export async function hashOpened(input: OpenedInput, options: HashKVOptions): Promise<HashKVReport> {
   input.assertSound();
   const { walDir } = input.files;
+  if (walDir !== undefined && !isThere(walDir))
+    input.context.notice?.(`${input.name} has no WAL, so its last writes may be missing`);
   const hasStoppedWal = walDir !== undefined && isThere(walDir) && !input.isLocked();
   return (hasStoppedWal ? hashMember : hashDatabase)(input, options);
 }
@@ -42,6 +44,8 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   using base = await openBase(input.files, { pacer }).catch((error: unknown) => {
     throw advised(error, path);
   });
+  // The hash of a rebuilt state would hide that etcd serves other data.
+  if (base.damage) throw advised(base.damage, path);
   const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
   for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
   const leaves = state

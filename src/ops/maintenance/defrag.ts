@@ -9,6 +9,7 @@ import { advised } from '../../check/advice.ts';
 import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { inPlacePathOf } from '../../input/operand.ts';
+import { runningMember } from '../../member/assert-stopped.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import { type Defragmented } from './defrag/level.ts';
 import { engineOf } from './rewrite/engines.ts';
@@ -48,6 +49,8 @@ function planOf(input: OpenedInput, target: DefragTarget): { path: string; outpu
   if ('inPlace' in target) return { path, output: path };
   assertAbsent(target.output);
   assertOutside(target.output, target.file);
+  // The copy would lack the later writes, and is made to replace the file.
+  if (input.isFile && input.kind !== 'backup' && input.isLocked()) throw runningMember(path);
   return { path, output: target.output };
 }
 

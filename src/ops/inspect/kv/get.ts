@@ -2,6 +2,7 @@
  * `kv get`: answers a RangeRequest from a file, as a server with the same data would. Keys and values are streamed, so
  * memory use does not depend on their number or size.
  */
+import { isThere } from '../../../bytes/disk/directory.ts';
 import { compareBytes } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../../errors.ts';
@@ -127,7 +128,8 @@ export function headerOf(
   report: FindingSink,
 ): ResponseHeader {
   const { members } = schemaOfView(rows, databaseName, report);
-  const segments = input.walDir === undefined ? [] : listSegments(input.walDir).segments;
+  const segments =
+    input.walDir === undefined || !isThere(input.walDir) ? [] : listSegments(input.walDir).segments;
   const ids = members.map(({ id }) => id);
   return { ...walOwnerOf(rows, ids, segments), revision: newestRevision };
 }

@@ -13,7 +13,7 @@ import type { MemberState } from '../../../member/member-state.ts';
 import { type InputPaths } from '../../../member/paths.ts';
 import { readBeside } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
-import { changedWhileRead, hasChanged, openDatabase } from '../../../store/database.ts';
+import { assertHasRoot, changedWhileRead, hasChanged, openDatabase } from '../../../store/database.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 
 export interface UpgradeInput {
@@ -58,6 +58,7 @@ async function readOnce(
   const report: FindingSink = (finding) => void found.push(finding);
   using database = openDatabase(input.database, report);
   try {
+    assertHasRoot(database.source, () => {});
     const schema = schemaOfBolt(database.bolt, report);
     if (hasChanged(database)) return CHANGED;
     const member = await readMemberState(input, schema, isRunning, context);
