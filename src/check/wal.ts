@@ -2,8 +2,8 @@
  * The layer `log` of verify: checks the WAL segments and their CRC chain, the raft snapshots, and that WAL, snapshots
  * and database belong together.
  */
-import { join } from 'node:path';
-import { entrySize, listNames, pathExists } from '../bytes/disk/directory.ts';
+import { basename, join } from 'node:path';
+import { entrySize, isDirectory, isThere, listNames, pathExists } from '../bytes/disk/directory.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import {
@@ -15,6 +15,7 @@ import {
   type Severity,
   ToolError,
 } from '../errors.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
@@ -95,7 +96,8 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
     addFacts(scan, facts);
     return [];
   }
-  const obstacle = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
+  const disagreement = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
+  const obstacle = checkLayout(input, found) ?? disagreement;
   checkSnapRecords(scan, input, found);
   reportUnreadable(unreadable, scan, sink);
   addFacts(scan, facts);
@@ -116,6 +118,27 @@ async function readReceived(
 }
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
+
+/**
+ * Reports a directory at which etcd exits before it reads the data, and returns the reason. Source: etcd v3.6
+ * server/etcdmain/etcd.go, server/etcdserver/api/snap/snapshotter.go.
+ */
+function checkLayout({ memberDir }: WalPaths, found: Found): string | undefined {
+  if (memberDir === undefined) return undefined;
+  const proxy = join(memberDir, '..', 'proxy');
+  const snapDir = join(memberDir, SNAP_DIRECTORY);
+  const leftovers = listNames(snapDir).flatMap((name) =>
+    name.startsWith('db.tmp') ? join(snapDir, name) : [],
+  );
+  const isBesideProxy = basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy);
+  const path = isBesideProxy ? proxy : leftovers.find((one) => isDirectory(one) && listNames(one).length > 0);
+  if (path === undefined) return undefined;
+  const obstacle = isBesideProxy
+    ? 'the data directory also holds that of a proxy'
+    : `etcd cannot remove ${basename(path)}`;
+  found('log.start', 'fatal', `no server can start: ${obstacle}`, path, `move ${path} away`);
+  return obstacle;
+}
 
 function checkOtherNames(others: string[], { input, bytes }: WalCheckOptions, found: Found): void {
   for (const name of others) {

@@ -137,10 +137,14 @@ async function isUsable(
   }
   // A stale root page makes a valid tree of another time, whose last entry is not in the member's WAL.
   const ownWal = database.member?.wal?.wal;
-  const mayBeStale =
-    ownWal?.termAt(tree.index!) !== undefined && ownWal.termAt(database.live?.index ?? 0) === undefined;
+  const isOnWal = ownWal?.termAt(tree.index!) !== undefined;
+  const mayBeStale = isOnWal && ownWal.termAt(database.live?.index ?? 0) === undefined;
   // The older tree shares almost all pages with the live one, so it has the same wrong values.
-  if ((isLiveIntact && !mayBeStale) || database.digest === 'wrong' || isContradiction(database.damage))
+  if (
+    (isLiveIntact && !mayBeStale) ||
+    database.digest === 'wrong' ||
+    (isContradiction(database.damage) && !isOnWal)
+  )
     return false;
   if (await database.damageOf(tree.source, pacer)) return false;
   return (await findDisagreement(database, tree, readable)) === undefined;

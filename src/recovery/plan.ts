@@ -27,7 +27,7 @@ import {
   type RecoveryBase,
 } from './bases.ts';
 import type { InputDatabase } from './inputs/database.ts';
-import type { RecoveryInputs } from './inputs/inputs.ts';
+import { byOrigin, type RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
 import { type Attempt, type LossReport, reportLosses } from './loss-report.ts';
 import { byRecency } from './pages/tree.ts';
@@ -75,9 +75,7 @@ export async function planRecovery(
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
-  const [earlier] = derived
-    .filter(({ origin }) => !isEdited(origin))
-    .sort((a, b) => indexOf(b) - indexOf(a) || b.origin!.revision - a.origin!.revision);
+  const [earlier] = derived.filter(({ origin }) => !isEdited(origin)).sort(byOrigin);
   const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
       const isEmpty =
@@ -99,8 +97,10 @@ export async function planRecovery(
   const chosen = keepsPlan
     ? plan
     : await planFrom({ databases: [earlier!], wals: [], derived: [], warnings }, options, pacer);
-  // A backup whose SHA-256 is right, but which a WAL contradicts, may be of another history.
-  const refuted = databases.filter(({ digest, damage }) => digest === 'good' && damage);
+  // A backup with an intact tree that other inputs have overruled may be of another history.
+  const refuted = databases.filter(({ digest, damage, live }) =>
+    digest === 'wrong' ? databases.length > 1 && live?.revision === chosen.revision : digest === 'good' && damage,
+  );
   const unused = options.until ? [] : [...refuted, ...derived.filter((one) => keepsPlan || one !== earlier)];
   const rivals = [
     ...unused.map(({ lenient }) => new BoltView(lenient)),

@@ -9,6 +9,7 @@ import { SegmentReader } from '../../src/format/wal/segment.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { MEMBER, memberRow, metaRows, text } from '../store/database-builder.ts';
 import { scratch } from '../support/scratch.ts';
+import { SimulatedMember } from '../support/simulated-member.ts';
 import {
   assertLog,
   filesIn,
@@ -318,3 +319,12 @@ describe('WAL and database', () => {
     }
   });
 });
+
+for (const name of ['proxy/cluster', 'member/snap/db.tmp.1/rest']) {
+  test(`knows that etcd does not start beside ${name}`, async (t) => {
+    const dataDir = await (await SimulatedMember.start(t)).directory();
+    mkdirSync(join(dataDir, name), { recursive: true });
+    const { verdict, starts } = await verify(dataDir, {});
+    assert.deepEqual([verdict, starts.filter(({ obstacle }) => !obstacle)], ['DAMAGED', []]);
+  });
+}

@@ -1,7 +1,7 @@
 /** Places every database before or after the result, and requires that it agrees with the result or is explained. */
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { isDeepStrictEqual } from 'node:util';
-import { compareBytes, fromLatin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
@@ -48,11 +48,7 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
         ? undefined
         : placeDatabase(database, audit, { isSource, isProven: source !== undefined });
     if (loss) audit.losses.push(loss);
-    else if (source && !isSource && damage !== undefined && (await hasForeignRecords(database, audit)))
-      audit.losses.push({
-        kind: 'history',
-        message: `${name} is damaged, but is of another history and may hold other keys`,
-      });
+    else if (source && !isSource && damage !== undefined) await auditDamaged(database, audit);
     else if (isCompared && (await agrees(database, audit, source)) && !isCopy(database, source.witness))
       confirmedRevision = Math.max(confirmedRevision, database.revision);
   }
@@ -60,22 +56,25 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
 }
 
 /**
- * Returns whether the readable records of a damaged database differ from the result in more than damage explains: they
+ * Records a loss if the readable records of a damaged database differ from the result in more than damage explains: they
  * have other keys at the same revisions, or most of them have other values.
  */
-async function hasForeignRecords(
-  { source, metas, member }: DatabaseWitness,
-  { result, ownWals, pacer }: AuditCase,
-): Promise<boolean> {
-  if (member?.wal && ownWals.has(member.wal)) return false;
+async function auditDamaged(
+  { name, source, metas, member }: DatabaseWitness,
+  { result, ownWals, losses, keys, pacer }: AuditCase,
+): Promise<void> {
+  if (member?.wal && ownWals.has(member.wal)) return;
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  const unconfirmedKeys = new Set<string>();
   let count = 0;
-  const compare = ({ key, value }: Pair, revision: number): boolean => {
-    const own = result.rows.get('key', key);
-    if (own && compareBytes(own, value) === 0) equal.add(revision);
-    else if (own) {
-      different.add(revision);
-      if (compareBytes(keyValue.decode(own).key, keyValue.decode(value).key) !== 0) renamed.add(revision);
+  const compare = (row: Pair, revision: number): boolean => {
+    const own = result.rows.get('key', row.key);
+    if (own && compareBytes(own, row.value) === 0) equal.add(revision);
+    else {
+      const key = latin1(keyValue.decode(row.value).key);
+      unconfirmedKeys.add(key);
+      if (own) different.add(revision);
+      if (own && latin1(keyValue.decode(own).key) !== key) renamed.add(revision);
     }
     return ++count < COMPARED_RECORDS_MAX;
   };
@@ -86,7 +85,13 @@ async function hasForeignRecords(
     await eachRecord(new BoltView(source), { pacer }, visit).catch(ignoreDamage);
   }
   await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
-  return renamed.size >= FOREIGN_RECORDS_MIN || different.size >= Math.max(FOREIGN_RECORDS_MIN, equal.size);
+  if (renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size))
+    return;
+  losses.push({
+    kind: 'history',
+    message: `${name} is damaged, but its readable records are of another history`,
+  });
+  for (const key of unconfirmedKeys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
 }
 
 function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {

@@ -105,13 +105,13 @@ function isOfHistory(one: WalWitness, { result, ownWals, losses }: AuditCase): b
 }
 
 /**
- * Returns whether the indexes of a WAL can be compared with that of the result. A restore numbers the entries anew, so a
+ * Returns whether the indexes of a WAL can be compared with that of the result. A new cluster numbers its entries anew, so a
  * WAL that is not tied to the result needs a database that places it, or a write that the result has.
  */
 async function isPlaced(one: WalWitness, audit: AuditCase): Promise<boolean> {
   const { witnesses, result, ownWals, pacer } = audit;
   const { wal, member } = one;
-  if (ownWals.has(one) || isFromStart(wal)) return true;
+  if (ownWals.has(one)) return true;
   const entriesAfter = (after: number): Iterable<WalEntry> => wal.entries({ after, upTo: result.index });
   const isEarlier = (database: DatabaseWitness): boolean =>
     database.damage === undefined &&

@@ -169,8 +169,8 @@ async function examineDatabase(
   const scanned = damage || mayBeStale ? await scanLastPosition({ source, pageSize, pacer }) : undefined;
   if (mayBeStale && scanned!.revision > treeRevision!) damage ??= 'its records end before its compaction';
   const isOpen = !hasBothMetas || schema === undefined || treeRevision === undefined;
-  // The free pages of a restored database hold the consistent index of the cluster before.
-  const scannedIndex = !hasBothMetas || !schema || digest ? scanned?.index : undefined;
+  // The free pages of a restored database hold the consistent index of the cluster before. A backup has only one tree.
+  const scannedIndex = !schema || (!hasBothMetas && !digest) ? scanned?.index : undefined;
   return {
     name: file.name,
     member,

@@ -84,15 +84,15 @@ export class RecoveryInputs implements Disposable {
       ({ origin, member }) => startsHistory(origin) && !member?.wal?.wal.isRestored,
     );
     const databases = this.databases.filter((one) => !derived.includes(one));
-    for (const database of derived) {
-      const { origin } = database;
-      const isRivaled = isEdited(origin)
-        ? origin!.isLossy && derived.some((other) => isEdited(other.origin) && !other.origin!.isLossy)
-        : derived.length > 1;
-      if (!isRivaled && !hasOldHistory(origin!, { databases, wals: this.wals })) continue;
+    const unrelated = derived.filter(({ origin }) => !hasOldHistory(origin!, { databases, wals: this.wals }));
+    // An edit is the operator's decision, and outranks any recovery. Of several recoveries, the furthest is used.
+    const edits = unrelated.filter(({ origin }) => isEdited(origin));
+    const exactEdits = edits.filter(({ origin }) => !origin!.isLossy);
+    const furthest = (edits.length > 0 ? edits : unrelated).toSorted(byOrigin).slice(0, 1);
+    const used = exactEdits.length > 0 ? exactEdits : furthest;
+    for (const database of derived.filter((one) => !used.includes(one)))
       this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
-    }
-    const [first, ...others] = derived.filter((one) => this.databases.includes(one));
+    const [first, ...others] = used;
     const other = others.find(({ origin }) => !isDeepStrictEqual(origin, first!.origin));
     if (other) throw differentHistories(first!.name, other.name);
   }
@@ -169,6 +169,11 @@ export class RecoveryInputs implements Disposable {
     this.wals.push({ path, wal });
     return this.wals.at(-1)!;
   }
+}
+
+/** Orders derived backups from the furthest. */
+export function byOrigin({ origin: a }: InputDatabase, { origin: b }: InputDatabase): number {
+  return b!.revision - a!.revision || b!.consistentIndex - a!.consistentIndex;
 }
 
 /**

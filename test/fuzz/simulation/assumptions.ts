@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { latin1 } from '../../../src/bytes/memory/order.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
@@ -18,7 +19,7 @@ import {
   type SimulatedFile,
 } from './files.ts';
 import type { Recovery } from './recovery.ts';
-import { newestOf, type TrueEntry, viewOf } from './state.ts';
+import { ancestorsOf, newestOf, type TrueEntry, viewOf } from './state.ts';
 
 const segmentsOf = ({ files }: Input): SimulatedFile[] => files.filter(({ kind }) => kind === 'segment');
 
@@ -164,4 +165,14 @@ function hasSecondCopy({ was, is, file }: ChangedRecord, inputs: readonly Input[
         return other.entry?.history === file.entry!.history && other.entry.state.keys.get(key) === live;
       }),
   );
+}
+
+/**
+ * Returns whether an entry of a later history has the revision and the keys of an ancestor of `result`. A new cluster
+ * that has written no key yet looks like an old copy.
+ */
+export function looksLikeAncestor({ history, state }: TrueEntry, result: TrueEntry): boolean {
+  const hasSameKeys = (other: TrueEntry): boolean =>
+    other.state.revision === state.revision && isDeepStrictEqual(other.state.keys, state.keys);
+  return history !== result.history && ancestorsOf(result).some(hasSameKeys);
 }

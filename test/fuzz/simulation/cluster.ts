@@ -86,7 +86,7 @@ export class SimulatedCluster {
   /** Starts a new cluster, either empty or from a backup. The same token gives the same member ids. */
   async start(size: number, from?: { backup: Input; hasNewToken: boolean; bump?: number }): Promise<void> {
     for (const member of this.members) this.archive.push(member.directory('before the restore'));
-    if (from) this.#history = this.#historyCount++;
+    if (this.members.length > 0) this.#history = this.#historyCount++;
     if (from?.hasNewToken) this.#token = `token-${this.#history}`;
     const planned = Array.from({ length: size }, (_, i) => this.#plan(`m${i}`));
     planned.sort((a, b) => ascending(a.id, b.id));

@@ -114,6 +114,8 @@ const STEPS = {
       bump: random.pick([0, 0, 0, 1000]),
     });
   },
+  /** All directories are lost, and etcd starts on empty ones with the same ids. */
+  recreate: (cluster) => cluster.start(cluster.members.length),
   async force(cluster, random) {
     await cluster.forceNewCluster(random.pick(cluster.members));
     if (random.chance(0.5)) for (let i = 0; i < 2; i++) await cluster.add();
@@ -133,6 +135,7 @@ const WEIGHTS: Record<keyof typeof STEPS, number> = {
   elect: 1,
   replace: 2,
   restore: 2,
+  recreate: 1,
   force: 1,
 };
 

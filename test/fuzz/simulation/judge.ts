@@ -1,7 +1,7 @@
 /** Judges one recovery against the true history. */
 import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
 import { ToolError } from '../../../src/errors.ts';
-import { hasSilentDamage, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
+import { hasSilentDamage, looksLikeAncestor, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { hasDamage, type Input, isIntact } from './files.ts';
 import { outcomeOf, type Recovery, type Result } from './recovery.ts';
@@ -114,9 +114,11 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
   if (verdict === 'CONSISTENT') {
     const later = inputs
       .flatMap((input) => shownEntries(input, committed))
-      .find((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
-    if (!later) return undefined;
-    return { kind: 'ignored-later-input', detail: `${end}, but an input has entry ${later.index}`, excuse };
+      .filter((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
+    if (later.length === 0) return undefined;
+    const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest));
+    const detail = `${end}, but an input has entry ${later[0]!.index}`;
+    return { kind: 'ignored-later-input', detail, excuse: isOldCopy ? 'clean-end' : excuse };
   }
   const reached = newestOf(matches.filter((entry) => committed.has(entry)));
   if (!reached) return { kind: 'complete-uncommitted', detail: `${end}, which is not committed` };
