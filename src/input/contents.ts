@@ -56,8 +56,10 @@ export class Contents {
     const found = directory ?? name;
     // If the path names one file of a member, select only that file.
     const root = wanted.length > found.length ? wanted : found;
-    const meaning = directory !== undefined || isDatabase(head) ? 'database' : 'other';
-    this.#found.set(root, meaning === 'other' && containerOfStart(head) ? 'packed' : meaning);
+    const meaning =
+      directory !== undefined || isDatabase(head) ? 'database' : containerOfStart(head) && 'packed';
+    // A backup that has lost its meta pages is known only by its name.
+    this.#found.set(root, meaning || (name.endsWith('.db') ? 'database' : 'other'));
   }
 
   /**

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { startSha256 } from '../bytes/hash/sha256.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { affectedBy, CODES, type ErrorCode, findingOf, type FindingSink, ToolError } from '../errors.ts';
+import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
 
 export const REFETCH_HINT = 'fetch the bundle again from its source';
@@ -34,10 +34,11 @@ export async function checkBundle(
   const manifest = readManifest(join(parts.directory, MANIFEST_NAME), sink);
   if (!manifest) return undefined;
   await checkParts(manifest, parts, sink, signal);
+  // A bundle omits old files, which may have held the only evidence of this damage.
   for (const { code, message } of manifest.damage) {
     sink({
       code: 'bundle.manifest',
-      severity: isGone(code) ? 'lossy' : 'note',
+      severity: 'lossy',
       where: { file: MANIFEST_NAME },
       message: `the input was damaged when it was bundled: ${code}: ${message}`,
     });
@@ -66,7 +67,7 @@ function readManifest(path: string, sink: FindingSink): Manifest | undefined {
 /** Returns whether the bytes are the `manifest.json` of another program: valid JSON without our own fields. */
 function isForeign(bytes: Uint8Array): boolean {
   try {
-    const fields = Object.keys(JSON.parse(Buffer.from(bytes).toString()) as object);
+    const fields = Object.keys(JSON.parse(new TextDecoder().decode(bytes)) as object);
     return !fields.includes('madeWith') && !fields.includes('takenAt');
   } catch {
     return false;
@@ -105,10 +106,3 @@ async function checkParts(
   }
   for (const name of unlisted) found(name, 'is not in the manifest');
 }
-
-/**
- * Returns whether a damage code refers to the original archive or LevelDB. Damage of that kind is not copied into the
- * bundle, so verifying the parts cannot find it again.
- */
-const isGone = (code: string): boolean =>
-  !Object.hasOwn(CODES, code) || ['archive', 'level'].includes(affectedBy({ code: code as ErrorCode }));

@@ -206,6 +206,8 @@ test('reports several databases and nested archives', async (t) => {
   assert.deepEqual(await judge([one, { name: 'b', bytes }]), several);
   const backups = ['a', 'b'].map((name) => ({ name, bytes }));
   assert.deepEqual(await judge(backups), several);
+  const zeroed = { name: 'c.db', bytes: Buffer.alloc(bytes.length) };
+  assert.deepEqual(await judge([{ name: 'b', bytes }, zeroed]), several);
   const text = { name: 'etcd.log.gz', bytes: gzipSync('anything') };
   assert.deepEqual(await judge([{ name: 'b', bytes }, text]), ['GOOD', 'backup']);
   const besides = [{ name: 'latest\\', bytes }];
@@ -295,15 +297,14 @@ test('compares the database with the WAL although a part is altered', async (t) 
   assert.ok(findings.some(({ layer, code }) => layer === 'log' && code.startsWith('agreement.')));
 });
 
-test('db check does not count a note in the manifest as an error', async (t) => {
+test('counts the damage that a manifest lists, although the parts do not show it', async (t) => {
   const path = join(scratch(t), 'b.tar.gz');
   const [first, ...rest] = await bundledMember(scratch(t));
   const manifest = decodeManifest(first!.bytes);
   manifest.damage.push({ code: 'agreement.content', message: 'a value differs' });
   writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
-  const { stdout, stderr, exitCode } = runProgram(['db', 'check', path]);
-  assert.deepEqual([stdout, exitCode], ['OK\n', 0]);
-  assert.match(stderr, /^Note: bundle\.manifest/m);
+  for (const command of [['db', 'check'], ['verify'], ['recover'], ['hashkv']])
+    assert.equal(runProgram([...command, path]).exitCode, 3, command.join(' '));
 });
 
 test('does not bundle a bundle whose manifest contradicts its data', async (t) => {
