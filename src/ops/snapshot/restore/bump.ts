@@ -97,6 +97,9 @@ function revisionAbove(revision: number, old: readonly OldRevision[]): number {
   return followsClock && fromClock > highest ? fromClock : highest + BUMP_MARGIN;
 }
 
+/** Number of equal records after which a comparison stops. Clients can write the same first keys into any new cluster. */
+const SHARED_RECORDS_MAX = 10_000;
+
 interface OldDirectory {
   old: OldRevision;
   /** Whether it has a bump or a record of the backup, unlike a recreated directory. Undefined if its records are lost. */
@@ -115,7 +118,7 @@ async function readOldDirectory(path: string, backup: BackendView, context: Cont
   return { old, isRelated: old.revision > BUMP_MARGIN || (await sharesRecord(input, backup, pacer)) };
 }
 
-/** Returns whether the oldest put that both have at one revision is the same, or undefined if it has no readable record. */
+/** Returns whether both have puts at common revisions, and these are equal. Returns undefined if it has no readable record. */
 async function sharesRecord(
   { files }: OpenedInput,
   backup: BackendView,
@@ -123,14 +126,15 @@ async function sharesRecord(
 ): Promise<boolean | undefined> {
   try {
     using database = openDatabase(files.database);
-    let isEmpty = true;
+    let [isEmpty, sharedCount] = [true, 0];
     for (const { key, value } of new BoltView(database.source).scan('key')) {
       isEmpty = false;
       const other = key.length === REVISION_SIZE ? backup.get('key', key) : undefined;
-      if (other) return compareBytes(value, other) === 0;
+      if (other && compareBytes(value, other) !== 0) return false;
+      if (other && ++sharedCount === SHARED_RECORDS_MAX) break;
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
-    return isEmpty ? undefined : false;
+    return isEmpty ? undefined : sharedCount > 0;
   } catch (error) {
     if (!isDataError(error)) throw error;
     return undefined;

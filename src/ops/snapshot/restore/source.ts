@@ -2,7 +2,7 @@
 import { fstatSync, statSync } from 'node:fs';
 import { FileSource, type Source } from '../../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../../bytes/hash/sha256.ts';
-import { Pacer } from '../../../bytes/work/pacer.ts';
+import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { throwDamage } from '../../../check/agreement.ts';
 import { walkDatabase } from '../../../check/database.ts';
 import { checkSchema } from '../../../check/schema.ts';

@@ -147,6 +147,7 @@ describe('a bump from an old data directory', () => {
   test('follows the clock if a recreated directory has passed the backup', async (t) => {
     const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
     lost.apply(write, write);
+    recreated.apply(write);
     const rows = rowsOf(await lost.directory());
     for (const member of [lost, recreated]) member.apply(...puts(5));
     const isOutdated = async (member: SimulatedMember): Promise<boolean | undefined> =>
