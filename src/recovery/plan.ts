@@ -99,7 +99,9 @@ export async function planRecovery(
     : await planFrom({ databases: [earlier!], wals: [], derived: [], warnings }, options, pacer);
   // A backup with an intact tree that other inputs have overruled may be of another history.
   const refuted = databases.filter(({ digest, damage, live }) =>
-    digest === 'wrong' ? databases.length > 1 && live?.revision === chosen.revision : digest === 'good' && damage,
+    digest === 'wrong'
+      ? databases.length > 1 && live?.revision === chosen.revision
+      : digest === 'good' && damage,
   );
   const unused = options.until ? [] : [...refuted, ...derived.filter((one) => keepsPlan || one !== earlier)];
   const rivals = [

@@ -25,7 +25,7 @@ import {
 } from '../../state/comparison.ts';
 import { scanPuts } from '../../state/last-position.ts';
 import type { Pair } from '../../store/backend/backend.ts';
-import { RecordView } from '../../store/mvcc/record.ts';
+import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { DatabaseWitness, WalWitness } from './witnesses.ts';
 

@@ -85,7 +85,7 @@ export class RecoveryInputs implements Disposable {
     );
     const databases = this.databases.filter((one) => !derived.includes(one));
     const unrelated = derived.filter(({ origin }) => !hasOldHistory(origin!, { databases, wals: this.wals }));
-    // An edit is the operator's decision, and outranks any recovery. Of several recoveries, the furthest is used.
+    // An edit is the operator's decision, and outranks any recovery. Otherwise the furthest recovery is used.
     const edits = unrelated.filter(({ origin }) => isEdited(origin));
     const exactEdits = edits.filter(({ origin }) => !origin!.isLossy);
     const furthest = (edits.length > 0 ? edits : unrelated).toSorted(byOrigin).slice(0, 1);
