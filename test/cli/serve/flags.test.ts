@@ -65,7 +65,7 @@ ETCD_MAX_WALS=10 etcdkit serve
 etcdkit serve --config-file etcd.yml    # contains max-wals: 10
 \`\`\`
 
-The three commands are equivalent. \`serve\` has the flags and defaults of etcd. As in etcd, a configuration file
+The three commands are equivalent. \`serve\` has the flags of etcd, and the defaults of etcd 3.6. As in etcd, a configuration file
 replaces all other flags and environment variables.
 
 Each flag of etcd is [supported](#supported-flags), [ignored](#ignored-flags), [rejected](#rejected-flags) or
