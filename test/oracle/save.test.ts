@@ -68,9 +68,9 @@ async function contentOf(target: Target): Promise<Content> {
 }
 
 /** Saves a backup, and checks that the data directory is unchanged. */
-async function saved(dataDir: string, output: string): Promise<SaveReport> {
+async function saved(dataDir: string, output: string, acceptsLoss = false): Promise<SaveReport> {
   const before = treeOf(dataDir);
-  const report = await saveSnapshot({ dataDir, output }, plainContext());
+  const report = await saveSnapshot({ dataDir, output, acceptsLoss }, plainContext());
   assert.deepEqual(treeOf(dataDir), before, 'the directory is another one');
   assert.equal(report.output, output);
   return report;
@@ -337,7 +337,8 @@ for (const version of TESTED) {
         const { puts, commit, lastIndex } = logs[number]!;
         const theirs = join(folder, `${name}-theirs`);
         cpSync(dataDir, theirs, { recursive: true });
-        const report = await saved(dataDir, join(folder, `${name}.db`));
+        // A skipped tail is a loss, and `--force-new-cluster` skips it too.
+        const report = await saved(dataDir, join(folder, `${name}.db`), true);
         const from = consistentIndexOf(readDatabaseRows(databaseIn(dataDir)));
         assert.deepEqual([report.from, report.to], [from, Math.max(commit, from)]);
         assert.equal(report.lastIndex, lastIndex);

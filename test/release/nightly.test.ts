@@ -94,7 +94,7 @@ const DAMAGE: Record<number, (bytes: Buffer) => Uint8Array> = {
   43: (bytes) => gzipSync(bytes).subarray(0, -100),
 };
 
-test('the CronJob finds 6 damaged backups among 50, as the non-root user of the image', async (t) => {
+test('the CronJob finds 6 bad backups among 50, as the non-root user of the image', async (t) => {
   const volumes = volumesOf(t);
   for (let night = 1; night <= 50; night++) {
     // Some of the intact backups are compressed, so the job needs its temporary directory.
@@ -107,11 +107,13 @@ test('the CronJob finds 6 damaged backups among 50, as the non-root user of the 
   const { code, stdout, stderr } = await runJob(volumes);
   assert.equal(stderr, 'skipped /backups/night-51.db.part: temporary file\n');
   const lines = stdout.trimEnd().split('\n');
-  assert.deepEqual([code, lines.length, lines.at(-1)], [3, 51, '50 backups: 44 good, 6 damaged']);
+  // The error page is not data of etcd.
+  const summary = '50 backups: 44 good, 5 damaged, 1 unchecked';
+  assert.deepEqual([code, lines.length, lines.at(-1)], [3, 51, summary]);
   const damaged = Object.keys(DAMAGE).reverse();
   assert.deepEqual(
-    lines.slice(0, 6).map((line) => /^DAMAGED +\/backups\/night-(\d+)\.db /.exec(line)?.[1]),
-    damaged,
+    lines.slice(0, 6).map((line) => /^(?:DAMAGED|UNCHECKED) +\/backups\/night-(\d+)\.db /.exec(line)?.[1]),
+    [...damaged.filter((night) => night !== '35'), '35'],
   );
 
   const { uid, gid } = statSync(join(volumes.metrics, 'etcdkit.prom'));
