@@ -361,8 +361,10 @@ for (const version of TESTED) {
         assert.deepEqual(ofLoad(kvs.map(({ key }) => key.toString())), ofLoad(committed));
         const ours = await hashKV(report.output, { revision: report.revision }, plainContext());
         assert.deepEqual(ours, { hash, hashRevision: report.revision, compactRevision });
-        // --force-new-cluster changes the membership.
-        const isExpected = new RegExp(`${GOES_ON.source}|^members(_removed)?/|^meta/confState$`);
+        // --force-new-cluster changes the membership, and a backup without the tail has an origin record.
+        const isExpected = new RegExp(
+          `${GOES_ON.source}|^members(_removed)?/|^meta/(confState|etcdkit.origin)$`,
+        );
         assert.deepEqual(difference(report.output, readDatabaseRows(databaseIn(theirs)), isExpected), []);
         await acceptedByEtcdutl(version, report);
       }

@@ -110,10 +110,10 @@ test('the CronJob finds 6 bad backups among 50, as the non-root user of the imag
   // The error page is not data of etcd.
   const summary = '50 backups: 44 good, 5 damaged, 1 unchecked';
   assert.deepEqual([code, lines.length, lines.at(-1)], [3, 51, summary]);
-  const damaged = Object.keys(DAMAGE).reverse();
+  const damaged = ['43', '27', '19', '11', '3', '35'];
   assert.deepEqual(
     lines.slice(0, 6).map((line) => /^(?:DAMAGED|UNCHECKED) +\/backups\/night-(\d+)\.db /.exec(line)?.[1]),
-    [...damaged.filter((night) => night !== '35'), '35'],
+    damaged,
   );
 
   const { uid, gid } = statSync(join(volumes.metrics, 'etcdkit.prom'));
