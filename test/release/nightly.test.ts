@@ -122,7 +122,7 @@ test('the CronJob finds 6 bad backups among 50, as the non-root user of the imag
   assert.match(metrics, /^etcdkit_backups\{directory="\/backups",state="good"\} 44$/m);
   assert.match(metrics, /^etcdkit_backup_newest_good_revision\S* 51$/m);
   assert.deepEqual(metrics.match(/(?<=^etcdkit_backup_failed.*night-)\d+/gm), damaged);
-  assertAlerts(t, metrics, ['Damaged']);
+  assertAlerts(t, metrics, ['Damaged', 'NotVerified']);
 });
 
 type Backup = Parameters<typeof writeBackup>[1];
