@@ -183,3 +183,14 @@ export class Findings {
     return this.count('note') > 0 ? 'GOOD with notes' : 'GOOD';
   }
 }
+
+/** Returns whether `log` is the only layer to check. The input may then be a directory of segments. */
+export function isWalOnly({
+  layers,
+  isQuick,
+}: {
+  layers?: readonly Layer[] | undefined;
+  isQuick?: boolean;
+}): boolean {
+  return !isQuick && layers?.length === 1 && layers[0] === 'log';
+}

@@ -6,7 +6,7 @@ import { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
-import { type WalPaths, recogniseWal } from '../member/paths.ts';
+import { memberDatabaseOf, recogniseWal, type WalPaths } from '../member/paths.ts';
 import { readSchemaLeniently } from '../member/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { Findings, type VerifyReport } from './report.ts';
@@ -53,21 +53,28 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
   const findings = new Findings();
   const sink = findings.layer('log');
   options.damage?.forEach(sink);
-  const state = input.database === undefined ? undefined : readState(input.database, sink);
+  const { memberDir, database } = input;
+  const state =
+    memberDir === undefined ? undefined : readState(database ?? memberDatabaseOf(memberDir), sink);
   const pacer = new Pacer({ signal: options.signal, progress: options.progress });
   const report = { path, kind: input.kind, bytes: [], facts: state ? versionFacts(state) : {} };
   const starts = await checkWal({ ...report, input, state, sink, pacer });
   return reportOf(findings, { ...report, starts });
 }
 
-/** Reads the small buckets. Ignores damage, because the check of the database reports it. */
+/** Reads the small buckets, and ignores damaged rows. Reports a database that cannot be opened. */
 function readState(path: string, sink: FindingSink): SchemaState | undefined {
   try {
     return readSchemaLeniently(path);
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     const message = `the WAL is checked without its database, which cannot be read: ${error.message}`;
-    sink({ ...findingOf(error, 'note'), message });
+    // Every member has a database, so a directory without one is damaged.
+    sink({
+      ...findingOf(error, 'fatal'),
+      message,
+      ...(error.code === 'io.not-found' && { affects: 'file' }),
+    });
     return undefined;
   }
 }

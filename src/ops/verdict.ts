@@ -1,4 +1,4 @@
-/** Report handling that `snapshot verify` and `wal verify` share. */
+/** Completes the reports of `verify` with the advice that depends on the input, such as a `recover` command. */
 import { resolve, sep } from 'node:path';
 import { isThere } from '../bytes/disk/directory.ts';
 import type { RecoverAdvice } from '../check/advice.ts';

@@ -34,12 +34,14 @@ test('does not report server starts for a bare WAL directory', async (t) => {
   assert.equal(rest.facts['logFirstIndex'], 12);
 });
 
-test('notes an unreadable database, and still checks the WAL', async (t) => {
+test('reports an unreadable database, and still checks the WAL', async (t) => {
   const { directory, member } = plant(t);
   writeFileSync(join(member, 'snap', 'db'), 'no database at all');
   const report = await verifyWal(directory);
-  assertLog(report, [/^note .*the WAL is checked without its database, which cannot be read/]);
-  assert.equal(report.verdict, 'GOOD with notes');
+  assertLog(report, [/^fatal .*the WAL is checked without its database, which cannot be read/]);
+  assert.equal(report.verdict, (await verify(directory)).verdict);
+  rmSync(join(member, 'snap', 'db'));
+  assert.equal((await verifyWal(directory)).verdict, (await verify(directory)).verdict);
 });
 
 test('reports UNCHECKED for a path without a WAL', async (t) => {

@@ -1,6 +1,6 @@
 /** `snapshot verify` over all its operands: expands directories of backups, verifies each file, and summarizes. */
 import { listNames } from '../../bytes/disk/directory.ts';
-import type { VerifyReport } from '../../check/report.ts';
+import { isWalOnly, type VerifyReport } from '../../check/report.ts';
 import { ToolError } from '../../errors.ts';
 import { type BackupList, isRemoved, listBackups, type SkippedFile } from '../../input/backup-list.ts';
 import { type LayerFindingSink, unreadableReport } from '../verdict.ts';
@@ -21,11 +21,9 @@ interface SeriesOptions {
 }
 
 /** Returns each path with the backups in it, if it is a directory of backups. */
-export function listInputs(
-  paths: readonly string[],
-  { isCommand, isWalOnly }: VerifySnapshotOptions = {},
-): ListedInput[] {
-  return paths.map((path) => ({ path, list: isCommand || isWalOnly ? undefined : listBackups(path) }));
+export function listInputs(paths: readonly string[], options: VerifySnapshotOptions = {}): ListedInput[] {
+  const isListed = !options.isCommand && !isWalOnly(options);
+  return paths.map((path) => ({ path, list: isListed ? listBackups(path) : undefined }));
 }
 
 /** Verifies the inputs in order. A directory without a backup gets a failed report of its own. */

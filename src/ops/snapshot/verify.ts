@@ -2,7 +2,7 @@
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { assertNotCrlf } from '../../check/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
-import type { ClusterMatch, Layer, VerifyReport } from '../../check/report.ts';
+import { type ClusterMatch, isWalOnly, type Layer, type VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
@@ -19,8 +19,6 @@ export interface VerifySnapshotOptions
   extends Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>, Omit<InputOptions, 'skipsLevelCopy'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
-  /** Whether to check only the WAL. The input may then be a directory of segments. */
-  isWalOnly?: boolean;
   /** Compares an undamaged input with a cluster. Errors of the server are thrown. */
   compare?: (input: OpenedInput) => Promise<ClusterMatch>;
   /** Receives each finding before the report is returned. */
@@ -43,7 +41,7 @@ export async function verifySnapshot(
         onFinding: (_name, finding) => onFinding(finding),
       }),
     );
-    if (options.isWalOnly) return { ...withRecoverCommand(checked, options), path };
+    if (isWalOnly(options)) return { ...withRecoverCommand(checked, options), path };
     const report = {
       ...(await input.withDisplayPaths(withRecoveryPlan(checked, input, options.walDir))),
       path,
@@ -62,7 +60,7 @@ export function verifyOpened(input: OpenedInput, options: VerifySnapshotOptions 
   const onFinding = input.withDisplayPaths<LayerFindingSink>((finding) =>
     options.onFinding?.(input.name, finding),
   );
-  const checking = options.isWalOnly ? checkWalOnly(input, onFinding) : check(input, options, onFinding);
+  const checking = isWalOnly(options) ? checkWalOnly(input, onFinding) : check(input, options, onFinding);
   return checking.catch((error: unknown) => unreadableReport(input.name, error, onFinding));
 }
 

@@ -13,12 +13,12 @@ export const verify = defineCommand({
   name: 'wal verify',
   summary: 'Verify a WAL, and that it matches the database and raft snapshots',
   detail:
-    'Runs only the log layer of snapshot verify, in constant memory. Also accepts a directory that contains only *.wal files. A last write torn by a crash is not damage.',
+    'Runs snapshot verify --layers log, in constant memory. Also accepts a directory that contains only *.wal files. A last write torn by a crash is not damage.',
   operands: { usage: '<dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['wal verify /var/lib/etcd', 'verify the WAL of a stopped member'],
     ['wal verify /wal', 'verify a WAL on a separate disk'],
   ],
-  run: (call) => runVerify(call, { isWalOnly: true, walDir: call.flags['wal-dir'] }),
+  run: (call) => runVerify(call, { layers: ['log'], walDir: call.flags['wal-dir'] }),
 });
