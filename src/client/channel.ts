@@ -112,7 +112,10 @@ export class Channel {
         // Wait for SETTINGS: any TCP server accepts the connection, but only an HTTP/2 server sends that frame.
         session.once('remoteSettings', () => resolve());
         session.once('error', (error: Error) => fail(describe(error), error));
-        session.once('close', () => fail('the server closed the connection'));
+        session.once('close', () => {
+          const cause = new ClosedByServerError('the server closed the connection');
+          fail(cause.message, cause);
+        });
         timer = setTimeout(() => fail(`no answer within ${timeoutMs} ms`), timeoutMs);
         abort = () => reject(signal!.reason as Error);
         signal?.addEventListener('abort', abort, { once: true });
@@ -269,3 +272,6 @@ function describe(error: Error): string {
   // Prefer `reason`, because OpenSSL's full message includes its source file names.
   return (error as { reason?: string }).reason ?? error.message;
 }
+
+/** The cause of a failed connection that the server closed before its first frame, as a server with TLS does. */
+export class ClosedByServerError extends Error {}

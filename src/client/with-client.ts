@@ -1,5 +1,6 @@
 /** The client of an operation, such as a backup. It fails fast, and its errors name the endpoint and have a hint. */
 import { ToolError } from '../errors.ts';
+import { ClosedByServerError } from './channel.ts';
 import { Client } from './client.ts';
 import type { ConnectionOptions } from './pool.ts';
 
@@ -38,12 +39,11 @@ export async function withClient<T>(
   }
 }
 
-/** Hints for common connection and call errors. */
+/** Hints for common errors, by the text that etcd or Node.js gives them. */
 const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
   [/user name is empty/, 'the server has users: set ETCDCTL_USER=root and ETCDCTL_PASSWORD'],
   [/permission denied/, 'log in as a user who has the permission; a backup needs the role root'],
   [/database space exceeded/, 'free space on the server, then run etcdctl alarm disarm'],
-  [/http:.*the server closed the connection/, 'use https:// for a server with TLS'],
   [/before secure TLS connection/, 'use http:// for a server without TLS'],
   [/certificate/, 'give --cacert, --cert and --key; kubeadm keeps them in /etc/kubernetes/pki/etcd'],
 ];
@@ -53,6 +53,13 @@ function withEndpoints(error: unknown, endpoints: readonly string[]): unknown {
   if (!(error instanceof ToolError) || error.code !== 'rpc.status') return error;
   const isNamed = endpoints.some((endpoint) => error.message.includes(endpoint));
   const message = isNamed ? error.message : `${endpoints.join(',')}: ${error.message}`;
-  const hint = ADVICE.find(([when]) => when.test(message))?.[1];
+  const needsTls = endpoints.some((endpoint) => endpoint.startsWith('http:')) && isClosedByServer(error);
+  const hint = needsTls
+    ? 'use https:// for a server with TLS'
+    : ADVICE.find(([when]) => when.test(message))?.[1];
   return new ToolError('rpc.status', message, { cause: error, ...(hint === undefined ? {} : { hint }) });
+}
+
+function isClosedByServer(error: unknown): boolean {
+  return error instanceof ClosedByServerError || (error instanceof Error && isClosedByServer(error.cause));
 }
