@@ -1,7 +1,7 @@
 /** Determines the kind of input that a path names. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isThere, listNames } from '../bytes/disk/directory.ts';
+import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
@@ -40,8 +40,7 @@ export const memberDatabaseOf = (memberDir: string): string => join(memberDir, '
 
 /** Returns the WAL input for a data directory, a member directory or a directory of segments. */
 export function recogniseWal(path: string, options: RecogniseOptions = {}): WalPaths {
-  const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
-  if (isDirectory && listNames(path).some((name) => parseSegmentName(name)))
+  if (isDirectory(path) && listNames(path).some((name) => parseSegmentName(name)))
     return { kind: 'log directory', database: undefined, memberDir: undefined, walDir: path };
   const hint = 'pass the data directory (it contains member/) or the directory of the *.wal files';
   const where = { file: path };

@@ -170,13 +170,13 @@ async function findWalContradiction(
 
 /**
  * Compares a tree with the WALs and with other undamaged databases. A WAL entry outweighs a SHA-256, which outweighs a
- * database without one. Throws `agreement.cluster` for two histories.
+ * database without one, and a damaged archive has the least weight. Throws `agreement.cluster` for two histories.
  */
 async function findDisagreement(
   database: InputDatabase,
   tree: StateTree,
   readable: ReadableInputs,
-): Promise<CorruptError | undefined> {
+): Promise<ToolError | undefined> {
   const { databases, pacer } = readable;
   const contradiction = await findWalContradiction(database, tree, readable);
   if (contradiction) return contradiction;
@@ -188,7 +188,12 @@ async function findDisagreement(
     const { equal, different, differentAtEnd } = await compareRecords(views[0]!, views[1]!, pacer);
     const mayBeAncestor = readable.wals.length > 0 || shareMember(tree.schema, other.live!.schema);
     if ((different === 0 && (equal > 0 || mayBeAncestor)) || !(await other.check(pacer))) continue;
-    if (other.member?.wal) other.damage = await findWalContradiction(other, other.live!, readable);
+    if (database.hasDamagedArchive !== other.hasDamagedArchive) {
+      const [loser, winner] = database.hasDamagedArchive ? [database, other] : [other, database];
+      if (loser.digest !== 'good') loser.damage = differsFrom(winner);
+      if (database.damage) return database.damage;
+    }
+    if (other.member?.wal) other.damage ??= await findWalContradiction(other, other.live!, readable);
     if (other.damage) continue;
     // After a restore, two undamaged files share their old records, and differ in all later ones.
     const isChecksummed = database.digest === 'good';
@@ -199,10 +204,13 @@ async function findDisagreement(
       differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
     if (isFork) throw differentHistories(database.name, other.name);
     other.damage = await findWalContradiction(other, other.live!, readable);
-    if (!isChecksummed && !other.damage)
-      return new CorruptError('agreement.content', `its records differ from those of ${other.name}`);
+    if (!isChecksummed && !other.damage) return differsFrom(other);
   }
   return undefined;
+}
+
+function differsFrom({ name }: InputDatabase): CorruptError {
+  return new CorruptError('agreement.content', `its records differ from those of ${name}`);
 }
 
 /** Counts the records that both views hold, by whether they are equal. Stops at the first damage. */

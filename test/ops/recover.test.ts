@@ -265,3 +265,20 @@ test('rejects an output inside an input directory, and accepts one beside it', a
   const { verdict } = await recover([dataDir], { output: `${dataDir}.db`, walDir }, context);
   assert.equal(verdict, 'COMPLETE');
 });
+
+test('prefers an intact database to a different one from a damaged archive', async (t) => {
+  const { dataDir } = await archived(t);
+  const database = readFileSync(databasePath(dataDir));
+  const gz = gzipSync(database, { level: 0 });
+  gz.write('w9', gz.indexOf('v9'));
+  const folder = scratch(t);
+  writeFileSync(join(folder, 'm.db.gz'), gz);
+  for (const name of ['a.db', 'z.db']) {
+    writeFileSync(join(folder, name), database);
+    assert.equal((await plan(join(folder, name), join(folder, 'm.db.gz'))).base.path, join(folder, name));
+  }
+});
+
+test('rejects a file name with a trailing slash as an ordinary error', async (t) => {
+  await assert.rejects(plan(`${fileOf(t, 'db', new Uint8Array())}/`), { code: 'io.not-a-directory' });
+});

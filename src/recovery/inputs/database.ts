@@ -48,6 +48,8 @@ export class InputDatabase {
   misplacedMeta: number | undefined;
   /** Set if `edit` or `recover` wrote the file. */
   origin: Origin | undefined;
+  /** Whether the archive around the file is damaged. The file then loses every conflict with another one. */
+  hasDamagedArchive = false;
   /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
   isSuspect = false;
   #liveLeaves: TreeLeaves | undefined;

@@ -38,8 +38,12 @@ export class RecoveryInputs implements Disposable {
     const recoveryInputs = new RecoveryInputs();
     try {
       // Ties are decided by name, so that the order of the arguments does not change the result.
-      for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name)))
+      for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name))) {
+        const count = recoveryInputs.databases.length;
         await recoveryInputs.#add(input, pacer);
+        for (const added of recoveryInputs.databases.slice(count))
+          added.hasDamagedArchive = input.damage.some(countsAsDamage);
+      }
       await recoveryInputs.#dropCopies(pacer);
       assertOneCluster(recoveryInputs.wals);
       assertOneLog(recoveryInputs.wals);
