@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
+import { containerOf } from '../format/archive/container.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { isBackup, isMemberPart } from '../member/locate.ts';
 import { isLevelFile } from './file-type.ts';
@@ -76,9 +77,11 @@ function isMemberEntry(name: string): boolean {
 /** Returns the number of backups in a directory and the one modified last. Returns undefined if there is none. */
 export function findNewestBackup(operand: string): { path: string; count: number } | undefined {
   try {
-    if (!isLocalDirectory(operand) || isMemberPart(operand)) return undefined;
-    const files = listNames(operand).map((name) => join(operand, name));
-    const backups = files.filter(isBackup).map((path) => ({ path, timeMs: statSync(path).mtimeMs }));
+    const backups = (listBackups(operand)?.paths ?? []).map((path) => ({
+      path,
+      timeMs: statSync(path).mtimeMs,
+    }));
+    if (!backups.some(({ path }) => isBackup(path) || containerOf(path))) return undefined;
     const newest = backups.sort((a, b) => a.timeMs - b.timeMs).at(-1);
     return newest && { path: newest.path, count: backups.length };
   } catch {

@@ -68,6 +68,7 @@ export class Contents {
    */
   get choices(): string[] {
     const [only, ...more] = this.#names;
+    if (this.#walDirectory !== undefined) return [this.#walDirectory];
     if (only !== undefined && more.length === 0 && !this.hasCertificates) return [this.#meantBy(only)];
     for (const meaning of ['database', 'packed'] as const) {
       const names = [...this.#found].filter(([, one]) => one === meaning).map(([name]) => name);
@@ -76,14 +77,33 @@ export class Contents {
     return [];
   }
 
-  /**
-   * Returns the path to select when the archive has only one file. This is the file itself, unless it is a WAL segment
-   * and the user requested its directory, or it is the database of a member, whose WAL may be elsewhere.
-   */
+  /** The directory of the selected files, if they are all WAL segments of one directory outside a `member` directory. */
+  get #walDirectory(): string | undefined {
+    const names = [...this.#names];
+    const [directory, ...others] = new Set(names.map((name) => dirname(name)));
+    const areSegments = names.every(
+      (name) => kindOfPath(name) === 'segment' && this.#wantedPart(name) !== name,
+    );
+    const isOfMember = `/${directory}`.endsWith(`/${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
+    const isOneFile = names.length === 1 && directory === '.';
+    return areSegments && others.length === 0 && !isOfMember && !isOneFile ? directory : undefined;
+  }
+
+  /** Returns the path to select for the only file of an archive: the file, or the member of which it is a part. */
   #meantBy(only: string): string {
-    const isOfMember = `/${only}`.endsWith(`/${MEMBER_DIRECTORY}/${SNAP_DIRECTORY}/${DATABASE_NAME}`);
-    if (isOfMember && !this.isBareDatabase) return [...this.#found.keys()][0]!;
-    return (kindOfPath(only) === 'segment' && this.#wantedPart(only)) || only;
+    const isOfMember =
+      (kindOfPath(only) === 'segment' && dirname(only) !== '.') ||
+      (`/${only}`.endsWith(`/${MEMBER_DIRECTORY}/${SNAP_DIRECTORY}/${DATABASE_NAME}`) &&
+        !this.isBareDatabase);
+    return isOfMember ? [...this.#found.keys()][0]! : only;
+  }
+
+  /** Returns a path that selects a choice. The archive's root has none, unless it holds a `member` directory. */
+  selectorOf(choice: string): string | undefined {
+    if (choice !== '.') return choice;
+    return [...this.#names].some((name) => name.startsWith(`${MEMBER_DIRECTORY}/`))
+      ? MEMBER_DIRECTORY
+      : undefined;
   }
 
   /** Whether any file is named like a certificate or a private key. */

@@ -64,14 +64,17 @@ function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   }
 }
 
-/** Returns whether the bytes are the `manifest.json` of another program: valid JSON without our own fields. */
+/** Returns whether the bytes are the `manifest.json` of another program: JSON, or JSON lines, without our fields. */
 function isForeign(bytes: Uint8Array): boolean {
-  try {
-    const fields = Object.keys(JSON.parse(new TextDecoder().decode(bytes)) as object);
-    return !fields.includes('madeWith') && !fields.includes('takenAt');
-  } catch {
-    return false;
-  }
+  const text = new TextDecoder().decode(bytes);
+  return [text, text.split('\n', 1)[0]!].some((json) => {
+    try {
+      const fields = Object.keys(JSON.parse(json) as object);
+      return !fields.includes('madeWith') && !fields.includes('takenAt');
+    } catch {
+      return false;
+    }
+  });
 }
 
 async function checkParts(

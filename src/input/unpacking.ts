@@ -96,10 +96,14 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   // If the user requested a path inside the archive, findings about skipped entries are not treated as errors here.
   if (writer.count === 0) {
     const relevant = damage.filter(({ code }) => isAll || code !== 'bundle.entry');
+    const skipped = relevant.find(({ code, severity }) => code === 'bundle.entry' && severity !== 'note');
     assertSound(
-      relevant.map((finding) => ({ hint: UNPACK_HINT, ...finding })),
+      relevant.flatMap((finding) =>
+        finding.code === 'bundle.entry' ? [] : { hint: UNPACK_HINT, ...finding },
+      ),
       path,
     );
+    if (skipped) throw unsupportedEntry(skipped);
   }
   const name = chosen(contents, packed, writer.count);
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
@@ -112,11 +116,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const unsupported = counted.find(
     (finding) => finding.code === 'bundle.entry' && finding.affects === 'format',
   );
-  if (unsupported)
-    throw new UnsupportedError('bundle.entry', unsupported.message, {
-      where: unsupported.where,
-      hint: UNPACK_HINT,
-    });
+  if (unsupported) throw unsupportedEntry(unsupported);
   const rest = contents.pathWithin(name);
   if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
   return {
@@ -127,6 +127,10 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     damage: counted,
     manifest,
   };
+}
+
+function unsupportedEntry({ message, where }: Finding): UnsupportedError {
+  return new UnsupportedError('bundle.entry', message, { where, hint: UNPACK_HINT });
 }
 
 interface Selection {
@@ -167,20 +171,23 @@ async function checkSelection(
 }
 
 /** Returns the only candidate. Throws if there are none or several. */
-function chosen({ choices, hasCertificates }: Contents, packed: PackedFile, count: number): string {
+function chosen(contents: Contents, packed: PackedFile, count: number): string {
+  const { choices, hasCertificates } = contents;
   const { path, inner, address } = packed;
   const [only] = choices;
   if (only !== undefined && choices.length === 1) return only;
   const where = { file: path };
   if (choices.length > 1) {
-    const names = choices.slice(0, SHOWN_CHOICES).map((name) => pathArgument(join(address, name)));
-    const rest = choices.length - names.length;
+    const selectors = choices.flatMap((choice) => contents.selectorOf(choice) ?? []);
+    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(join(address, name)));
+    const rest = selectors.length - names.length;
+    const other = selectors.length < choices.length ? '; for the files at its root, unpack the archive' : '';
     throw new UsageError(
       'kind.several',
       `${path} holds ${choices.length} databases: say which one is meant`,
       {
         where,
-        hint: `give one of them: ${names.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`,
+        hint: `give one of them: ${names.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}${other}`,
       },
     );
   }

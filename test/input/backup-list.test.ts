@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { listBackups } from '../../src/input/backup-list.ts';
+import { findNewestBackup, listBackups } from '../../src/input/backup-list.ts';
 import { plantMember } from '../check/directories.ts';
 import { fixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
@@ -36,4 +36,12 @@ test('does not expand a LevelDB that has lost its CURRENT file', (t) => {
   const folder = scratch(t);
   writeFileSync(join(folder, '000005.ldb'), '');
   assert.equal(listBackups(folder), undefined);
+});
+
+test('finds the newest backup among all files that verify checks', (t) => {
+  const folder = scratch(t);
+  copyFileSync(fixture('snap/snap-3.6.db'), join(folder, 'old.db'));
+  utimesSync(join(folder, 'old.db'), 1, 1);
+  copyFileSync(fixture('datadir/datadir-3.6.tar.gz'), join(folder, 'new.tar.gz'));
+  assert.deepEqual(findNewestBackup(folder), { path: join(folder, 'new.tar.gz'), count: 2 });
 });

@@ -35,6 +35,8 @@ test('selects the only database, or the only file', () => {
   assert.deepEqual(choicesOf(['notes', 'a.db', 'certs/ca.crt']), ['a.db']);
   assert.deepEqual(choicesOf(['only']), ['only']);
   assert.deepEqual(choicesOf([SEGMENT]), [SEGMENT]);
+  assert.deepEqual(choicesOf([`wal/${SEGMENT}`]), ['wal']);
+  assert.deepEqual(choicesOf([`d/member/wal/${SEGMENT}`]), ['d']);
   assert.deepEqual(choicesOf(['one', 'two']), []);
 });
 

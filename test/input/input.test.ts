@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, afterEach, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
-import { type Finding, ToolError } from '../../src/errors.ts';
+import { type Finding, ToolError, UnsupportedError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { openInput } from '../../src/input/input.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
@@ -14,7 +14,7 @@ import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { readState } from '../../src/state/state.ts';
 import { tarEntry, TAR_END, tarOf } from '../support/archives.ts';
-import { readFixture } from '../support/fixtures.ts';
+import { fixture, readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
 
@@ -187,4 +187,26 @@ test('rejects an archive for operations that write in place', () => {
   const path = given('written.db.gz', gzipSync(backup));
   assert.throws(() => inPlacePathOf(path, 'defrag'), { code: 'kind.packed' });
   inPlacePathOf(given('written.db', backup), 'defrag');
+});
+
+test('ignores the entries of GNU tar that hold no file', async () => {
+  assert.equal(spawnSync('tar', ['xzf', fixture('datadir/datadir-3.6.tar.gz'), '-C', folder]).status, 0);
+  const dataDir = join(folder, 'd3.6');
+  const path = join(folder, 'gnu.tar');
+  for (const flags of [['-g', join(folder, 'snar')], ['-V', 'nightly'], ['member/snap/db']]) {
+    assert.equal(spawnSync('tar', ['cf', path, '-C', dataDir, ...flags, 'member']).status, 0);
+    assert.equal((await verifySnapshot(path, {}, context)).verdict, 'GOOD', flags[0]);
+  }
+});
+
+test('rejects an archive whose only entry is skipped as unsupported, and not as damaged', async () => {
+  const path = given('unsafe.tar', tarOf({ '../b.db': backup }));
+  await assert.rejects(openInput(path, {}, context), UnsupportedError);
+});
+
+test('offers only paths that select one database of an archive', async () => {
+  const path = given('two.tar', tarOf({ 'member/snap/db': backup, 'old.db': backup }));
+  await assert.rejects(openInput(path, {}, context), {
+    hint: `give one of them: ${path}/member, ${path}/old.db`,
+  });
 });

@@ -129,6 +129,7 @@ test('notes the manifest.json of another program, and reports one that is not JS
   const backup = readFileSync(fixture('snap/snap-3.6.db'));
   for (const [text, verdict] of [
     ['{"files":[]}', 'GOOD with notes'],
+    ['{"file":1}\n{"file":2}\n', 'GOOD with notes'],
     ['{"format', 'DAMAGED'],
   ] as const) {
     writeFileSync(path, tarOf({ [MANIFEST_NAME]: Buffer.from(text), 'b.db': backup }));

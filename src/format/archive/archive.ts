@@ -157,6 +157,11 @@ export class Archive {
     return problem === undefined;
   }
 
+  /** Returns whether a file of this normalized name was admitted. */
+  has(entryName: string): boolean {
+    return this.#names.has(entryName);
+  }
+
   /**
    * Reports an entry that is skipped. If it collides with an earlier part, `where.field` names that part. A link is
    * harmless unless it stands for a file of a member. An `unsupported` entry is intact, and another tool can read it.

@@ -26,12 +26,16 @@ const HARD_LINK = '1';
 const SPARSE = 'S';
 const MORE_HOLES_AT = 482;
 const HOLES_MORE_AT = 504;
+/** GNU entries that hold no file: the listing of a directory in an incremental archive, and the label of a volume. */
+const METADATA = new Set(['D', 'V']);
 
 export interface TarEntry {
   /** The name as stored, not normalized. */
   name: string;
-  /** `file`, `directory` or another tar type. Undefined if tar-stream does not know the type. */
+  /** `file`, `directory`, `metadata` or another tar type. Undefined if tar-stream does not know the type. */
   type: string | undefined;
+  /** The name of the entry that a link refers to. */
+  linkName: string | undefined;
   /** Size of the content after the header. */
   sizeBytes: number;
   /** Whether the stored content omits the file's holes. */
@@ -172,10 +176,13 @@ async function decodeEntry(
     throw corrupt('a PAX record gives an impossible size');
   const size = records['size'] === undefined ? sizeBytes : Number(records['size']);
   if (size !== headers.size) throw corrupt('the size of an entry can be read in two ways');
+  // The V7 format marks a directory only by a trailing slash.
+  const isOldDirectory = headers.type === 'file' && headers.name.endsWith('/');
+  const typeName = isOldDirectory ? 'directory' : (headers.type ?? undefined);
   return {
     name: headers.name,
-    // The V7 format marks a directory only by a trailing slash.
-    type: headers.type === 'file' && headers.name.endsWith('/') ? 'directory' : (headers.type ?? undefined),
+    type: METADATA.has(type) ? 'metadata' : typeName,
+    linkName: headers.linkname ?? undefined,
     // A hard link has no content, but some writers store the size of the link's target in its header.
     sizeBytes: type === HARD_LINK ? 0 : size,
     isSparse: type === SPARSE || Object.keys(records).some((key) => key.startsWith('GNU.sparse')),

@@ -1,4 +1,5 @@
 /** Reads a tar archive. Entries other than regular files with safe names are reported and skipped. */
+import { kindOfPath } from '../datadir.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import { normalName, problemOfName } from './entry-name.ts';
@@ -17,8 +18,11 @@ export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGene
     archive.countEntry();
     const name = normalName(entry.name);
     const content = new PartContent(input, { archive, name, sizeBytes: entry.sizeBytes });
-    const refusal = problemOf(entry);
-    const isPart = refusal === undefined && entry.type !== 'directory';
+    // GNU tar stores a file that was named twice as a hard link to itself.
+    const isSelfLink = entry.type === 'link' && normalName(entry.linkName ?? '') === name;
+    const isIgnored = entry.type === 'metadata' || (isSelfLink && archive.has(name));
+    const refusal = isIgnored ? undefined : problemOf(entry);
+    const isPart = refusal === undefined && FILE_TYPES.has(entry.type ?? '');
     const part = isPart ? await partWithin(content, { input, archive }) : undefined;
     if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where, kindOf(entry));
     else if (part && archive.admit({ name: entry.name, partName: part.name }, where)) yield part;
@@ -42,7 +46,8 @@ function problemOf(entry: TarEntry): string | undefined {
 
 function kindOf({ name, type, isSparse }: TarEntry): 'link' | 'unsupported' | undefined {
   if (problemOfName(name)) return undefined;
-  if (isSparse) return 'unsupported';
+  const isLinkedMemberFile = type === 'link' && kindOfPath(normalName(name)) !== 'foreign';
+  if (isSparse || isLinkedMemberFile) return 'unsupported';
   return type === 'symlink' || type === 'link' ? 'link' : undefined;
 }
 
