@@ -25,6 +25,7 @@ import {
   type Manifest,
 } from '../../input/manifest.ts';
 import { existsLocally } from '../../input/operand.ts';
+import { unsupportedVersionOf } from '../../member/data-version.ts';
 import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
 import { type InputPaths, recognise } from '../../member/paths.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
@@ -82,7 +83,8 @@ export async function buildManifest(options: ManifestOptions, context: Context):
     const { metadata } = log?.reader ?? {};
     const manifest = {
       kind: kindOf(input, cuts !== undefined),
-      storageVersion: schema && schemaVersionOf(schema),
+      storageVersion:
+        schema && !unsupportedVersionOf(schema, undefined) ? schemaVersionOf(schema) : undefined,
       clusterVersion: schema?.clusterVersion,
       clusterId: metadata?.clusterId,
       memberId: metadata?.nodeId,

@@ -20,6 +20,7 @@ export function logText(report: WalReport): string {
     ? `member ${formatId(metadata.nodeId)} of cluster ${formatId(metadata.clusterId)}`
     : 'of an unknown member';
   const snapshot = snapshotIndex === 0 ? 'no raft snapshot' : `last raft snapshot at ${snapshotIndex}`;
+  const committed = commit === undefined ? 'commit index unknown' : `committed to ${commit}`;
   const rows = segments.map((segment) => [
     segment.name,
     segment.entries
@@ -36,7 +37,7 @@ export function logText(report: WalReport): string {
   ]);
   const isPurged = segments.some(({ isOld }) => isOld);
   const note = `a server keeps ${WALS_MAX} segments, and all entries after the last raft snapshot\n`;
-  return `${walDir}: ${owner}, committed to ${commit}, ${snapshot}\n${inColumns(rows)}${inColumns(rest)}${isPurged ? note : ''}`;
+  return `${walDir}: ${owner}, ${committed}, ${snapshot}\n${inColumns(rows)}${inColumns(rest)}${isPurged ? note : ''}`;
 }
 
 const range = (first: number, last: number): string => (first === last ? `${first}` : `${first}–${last}`);

@@ -40,7 +40,7 @@ export interface WalReport {
   walDir: string;
   metadata: Metadata | undefined;
   /** Commit index of the last hard state. */
-  commit: number;
+  commit: number | undefined;
   /** Index of the last valid snapshot, or 0 if there is none. */
   snapshotIndex: number;
   segments: SegmentReport[];
@@ -76,7 +76,7 @@ async function listOpened(input: OpenedInput, findings: FindingSink): Promise<Wa
   return {
     walDir: log.walDir,
     metadata: reader.metadata,
-    commit: reader.state?.commit ?? 0,
+    commit: reader.state?.commit,
     snapshotIndex,
     segments: reader.summaries.map(({ path: file, sizeBytes, readBytes, recordCount, end }, i) => ({
       name: basename(file),
