@@ -33,8 +33,6 @@ export interface RestoreKeysOptions
   extends GuardOptions, Pick<StateOptions, 'walDir' | 'revision' | 'until'> {
   range: ScanRange;
   server: EndpointOptions;
-  /** Treatment of keys that have a lease. Required if there are any. */
-  leases: 'recreate' | 'drop' | undefined;
   /** Path of the record, to which the writes are appended. */
   record: string;
   isDryRun: boolean;
@@ -173,7 +171,7 @@ async function readBack(running: Run): Promise<void> {
     for (const [i, source] of batch.entries()) {
       const { index, key } = source;
       const live = found[i];
-      if (live && isAsInSource(live, source)) report.equalCount++;
+      if (live && isAsInSource(live, source, running.options)) report.equalCount++;
       else if (plan.actions[index] !== 'keep') {
         const reason = await explainDifference(key, running.writes[index], live?.modRevision, client);
         if (reason === 'changed') report.changedCount++;

@@ -10,6 +10,8 @@ import { batchesOf, type KeySource, readBatch, type SourceKey } from './restore-
 export type KeyGuard = 'absent' | 'unchanged' | 'any';
 
 export interface GuardOptions {
+  /** Treatment of keys that have a lease. Required if any of them is to be written. */
+  leases: 'recreate' | 'drop' | undefined;
   guard: KeyGuard;
   /**
    * Revision of the cluster at a reviewed dry run. A key that has changed since is not written. The guard `unchanged`
@@ -113,18 +115,23 @@ async function readAtPreview(
   }
 }
 
-/** Returns whether a live key has the value of the source, and will not expire unless that one would have. */
-export function isAsInSource(live: KeyValue, { value, lease }: SourceKey): boolean {
-  return compareBytes(live.value, value) === 0 && (live.lease === 0n || lease !== 0n);
+/** Returns whether a live key has the value of the source, and will not expire unless a restored key would. */
+export function isAsInSource(
+  live: KeyValue,
+  source: SourceKey,
+  { leases }: Pick<GuardOptions, 'leases'>,
+): boolean {
+  const mayExpire = source.lease !== 0n && leases !== 'drop';
+  return compareBytes(live.value, source.value) === 0 && (live.lease === 0n || mayExpire);
 }
 
 function actionFor(
   source: SourceKey,
   { live, hasExisted }: { live: KeyValue | undefined; hasExisted: boolean },
-  { guard, previewRevision = Infinity }: GuardOptions,
+  { guard, leases, previewRevision = Infinity }: GuardOptions,
 ): KeyAction {
   if (!live) return hasExisted ? 'conflict' : 'create';
-  if (isAsInSource(live, source)) return 'same';
+  if (isAsInSource(live, source, { leases })) return 'same';
   if (guard === 'absent') return live.createRevision > previewRevision ? 'conflict' : 'keep';
   return live.modRevision > previewRevision ? 'conflict' : 'overwrite';
 }

@@ -31,7 +31,7 @@ export interface OldRevision {
   revision: number;
   /** Whether the cluster may have had a bump that the input does not show. */
   isLowerBound: boolean;
-  /** Whether the reason for that is not damage: the input is empty, or unrelated to the backup. */
+  /** Whether the reason for that is not damage: the input is empty, or does not continue the backup. */
   isOutdated?: boolean;
 }
 
@@ -68,8 +68,8 @@ export async function planBump(
     if (original) old.push(await readOldRevision(original));
     const given: OldDirectory[] = [];
     for (const path of oldDataDirs) given.push(await readOldDirectory(path, rows, context));
-    const isRelated = given.some((one) => one.isRelated ?? one.old.revision >= revision - editedCount);
-    old.push(...given.map((one) => markOutdated(one.old, isRelated)));
+    const hasSuccessor = given.some((one) => !one.isUnrelated && one.old.revision >= revision - editedCount);
+    old.push(...given.map((one) => markOutdated(one.old, hasSuccessor)));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
@@ -79,10 +79,10 @@ export async function planBump(
 
 /**
  * Marks an input that does not show how far the cluster got. etcd recreates a lost directory with the same ids, so only
- * a directory of the backup's history is evidence. One such directory among several inputs is enough.
+ * a directory that continues the backup is evidence. One such directory among several inputs is enough.
  */
-function markOutdated(old: OldRevision, hasRelated: boolean): OldRevision {
-  const isEvidence = hasRelated && old.revision > EMPTY_STORE_REVISION;
+function markOutdated(old: OldRevision, hasSuccessor: boolean): OldRevision {
+  const isEvidence = hasSuccessor && old.revision > EMPTY_STORE_REVISION;
   return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
 }
 
@@ -102,8 +102,8 @@ const SHARED_RECORDS_MAX = 10_000;
 
 interface OldDirectory {
   old: OldRevision;
-  /** Whether it has a bump or a record of the backup, unlike a recreated directory. Undefined if its records are lost. */
-  isRelated: boolean | undefined;
+  /** Whether it has records, but neither a bump nor those of the backup, like a recreated directory. */
+  isUnrelated: boolean;
 }
 
 async function readOldDirectory(path: string, backup: BackendView, context: Context): Promise<OldDirectory> {
@@ -115,7 +115,10 @@ async function readOldDirectory(path: string, backup: BackendView, context: Cont
     });
   const old = await input.withDisplayPaths(readOldRevision(input));
   const pacer = new Pacer({ signal: context.signal });
-  return { old, isRelated: old.revision > BUMP_MARGIN || (await sharesRecord(input, backup, pacer)) };
+  return {
+    old,
+    isUnrelated: old.revision <= BUMP_MARGIN && (await sharesRecord(input, backup, pacer)) === false,
+  };
 }
 
 /** Returns whether both have puts at common revisions, and these are equal. Returns undefined if it has no readable record. */
@@ -151,9 +154,7 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   if (undamaged) return { path, revision: undamaged, isLowerBound: false };
   const { recoverOpened } = await import('../../recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
-  // An undamaged database shows every bump. The margin covers the entries that its WAL has lost.
-  const isCertain = plan !== undefined && (plan.verdict !== 'PARTIAL' || plan.base.kind === 'database');
-  return { path, revision: plan?.revision ?? 1, isLowerBound: !isCertain };
+  return { path, revision: plan?.revision ?? 1, isLowerBound: (plan?.verdict ?? 'PARTIAL') === 'PARTIAL' };
 }
 
 /** Returns the revision of the database, plus one for each later write. Returns undefined for a file, or for damage. */

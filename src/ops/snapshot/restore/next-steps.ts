@@ -91,20 +91,22 @@ export function nextStepsOf(restored: Restored): NextStep[] {
       { text: 'copy each directory to its host, and make the user of etcd its owner', commands: copies },
     );
   } else {
-    const text =
-      'if etcd is configured with another data directory, move that one away and this one in its place';
+    const text = 'if a service starts etcd, move its data directory away and this one in its place';
     steps.push({ text, commands: [] });
     const others = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
     if (others.length > 0)
       steps.push({ text: `restore the same input on the hosts of ${others.join(', ')}`, commands: [] });
   }
   steps.push({
-    text: 'if etcd has a --wal-dir, move that directory away, and move member/wal in its place',
+    text: 'if the service has a --wal-dir, move that directory away and member/wal in its place',
     commands: [],
   });
   const commands = locals.map((member) => startCommand(member, restored));
-  const tls = commands.some((command) => command.includes('https://')) ? ', with its TLS flags' : '';
-  return [...steps, { text: `start etcd${everywhere}${tls}`, commands }];
+  const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
+  return [
+    ...steps,
+    { text: `start the service${everywhere}; without a service, start etcd${tls}`, commands },
+  ];
 }
 
 function startCommand(member: RestoredMember, restored: Restored): string {
@@ -127,6 +129,8 @@ function startCommand(member: RestoredMember, restored: Restored): string {
     ...(resolve(walDir) === resolve(dataDir, 'member', 'wal') ? {} : { 'wal-dir': resolve(walDir) }),
     'initial-cluster': members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)).join(','),
     'initial-cluster-token': token,
+    // If the WAL is not at this path, etcd then exits instead of starting a new cluster.
+    'initial-cluster-state': 'existing',
     'initial-advertise-peer-urls': peerUrls.join(','),
     'listen-peer-urls': listenUrls(peerUrls),
     'advertise-client-urls': clientUrls.join(','),

@@ -155,6 +155,14 @@ describe('a bump from an old data directory', () => {
     assert.deepEqual([await isOutdated(lost), await isOutdated(recreated)], [undefined, true]);
   });
 
+  test('follows the clock if a recreated directory has repeated the first writes of the backup', async (t) => {
+    const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+    lost.apply(...puts(8));
+    recreated.apply(...puts(5));
+    const { old } = (await auto(9, await recreated.directory(), rowsOf(await lost.directory())))!;
+    assert.equal(old[0]!.isOutdated, true);
+  });
+
   test('trusts a directory with a pending database from the leader', async (t) => {
     const member = await SimulatedMember.start(t);
     const dir = await member.directory();
