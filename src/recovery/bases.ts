@@ -269,11 +269,13 @@ function asRestored(base: RecoveryBase): RecoveryBase {
  * Returns an `agreement.cluster` error if a database lists none of the members that wrote the WALs. A backup may be
  * older than the member, or than the restore that created it.
  */
-export function findForeignWal({
+export async function findForeignWal({
   databases,
   wals,
-}: Pick<ReadableInputs, 'databases' | 'wals'>): ToolError | undefined {
-  for (const { live, older, member, name } of databases) {
+  pacer,
+}: Pick<ReadableInputs, 'databases' | 'wals' | 'pacer'>): Promise<ToolError | undefined> {
+  for (const database of databases) {
+    const { live, older, member, name } = database;
     const { wal } = member?.wal ?? wals[0] ?? {};
     if (!wal || !live || live.damaged.size > 0 || !schemaTraitsOf(live.schema).keepsBucketsCurrent) continue;
     const { schema } = live;
@@ -287,7 +289,8 @@ export function findForeignWal({
     const isNewer = memberTree?.isOpenEnded === false && live.revision > memberTree.revision;
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
-    if (!member && isRenumbered) return differentHistories(name, wals[0]!.path);
+    if (!member && isRenumbered && (await database.check(pacer)))
+      return differentHistories(name, wals[0]!.path);
     if (!isForeignWal({ schema, wal })) continue;
     const hasSuccessor = databases.some(
       (other) =>

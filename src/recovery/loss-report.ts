@@ -1,9 +1,14 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
-import { latin1 } from '../bytes/memory/order.ts';
+import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
+import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { Overlay } from '../store/backend/overlay.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
 import type { ReadableInputs } from './bases.ts';
 import {
   type AffectedKey,
@@ -35,12 +40,14 @@ export interface LossReport {
 export interface Attempt extends Replayed {
   salvaged?: Salvaged;
   behindGap?: BehindGap;
+  /** An undamaged state that the salvage has overtaken, although no common record shows that they share a history. */
+  rival?: Replayed;
 }
 
 /** Lists what the planner knows to be lost. The audit adds what it cannot prove. */
 export async function reportLosses(result: Attempt, inputs: ReadableInputs): Promise<LossReport> {
-  const { databases, wal } = inputs;
-  const { base, salvaged, behindGap, point, isAtGoal } = result;
+  const { databases, wal, pacer } = inputs;
+  const { base, salvaged, behindGap, rival, point, isAtGoal } = result;
   const losses = [...base.losses, ...result.losses];
   // A root page that the scan has found may be an old one, and only a WAL can show that it is not.
   const mayBeOldRoot =
@@ -52,7 +59,10 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   }
   if (behindGap) losses.push(describeGap(behindGap));
   const altered = databases.find(
-    ({ name, digest }) => digest === 'wrong' && salvaged?.records.some(({ origin }) => origin.path === name),
+    ({ name, digest }) =>
+      digest === 'wrong' &&
+      salvaged &&
+      (name === base.path || salvaged.records.some(({ origin }) => origin.path === name)),
   );
   if (altered) {
     const message = `any key may be wrong or missing: only its SHA-256 shows that ${altered.name} has changed`;
@@ -63,11 +73,15 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
       : [],
   );
+  const disputed = await findDisputedKeys(result.rows, rival ? [rival.rows] : [], pacer);
   return {
     sources: await countSources(result, inputs),
     losses,
     *affectedKeys(guessedIndex = Infinity) {
       if (salvaged) yield* uncertainKeys(salvaged, databases);
+      yield* disputed;
+      if (rival)
+        yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'conflict'));
       const isExact = !salvaged && base.losses.length === 0;
       const certainUpTo = Math.min(
         guessedIndex - 1,
@@ -165,4 +179,25 @@ async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): P
   for (const { value } of addedRecords(result))
     if (value.length > 0) sourceOf({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
   return sources;
+}
+
+/** Returns the keys of which a state that was not used has another record. */
+export async function findDisputedKeys(
+  rows: BackendView,
+  rivals: readonly BackendView[],
+  pacer: Pacer,
+): Promise<AffectedKey[]> {
+  if (rivals.length === 0) return [];
+  const all = { key: new Uint8Array(), end: new Uint8Array() };
+  const own = await MvccStore.open(new Overlay(rows), pacer);
+  const keys: AffectedKey[] = [];
+  for (const rival of rivals) {
+    const other = await MvccStore.open(new Overlay(rival), pacer).catch(ignoreDamage);
+    for (const head of other?.heads(all) ?? []) {
+      const key = fromLatin1(head.key);
+      if (own.heads({ key, end: undefined })[0]?.modRevision !== head.modRevision)
+        keys.push({ key, doubt: 'conflict' });
+    }
+  }
+  return keys;
 }

@@ -2,18 +2,14 @@
  * Decides how to recover: which state is the base, which WAL entries follow, and what is lost. An undamaged base is
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
-import { fromLatin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, ignoreDamage, ToolError, UnsupportedError } from '../errors.ts';
+import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
-import type { AffectedKey } from '../state/losses.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
-import { Overlay } from '../store/backend/overlay.ts';
-import { MvccStore } from '../store/mvcc/store.ts';
 import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
@@ -29,7 +25,7 @@ import {
 import type { InputDatabase } from './inputs/database.ts';
 import { byOrigin, type RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
-import { type Attempt, type LossReport, reportLosses } from './loss-report.ts';
+import { type Attempt, findDisputedKeys, type LossReport, reportLosses } from './loss-report.ts';
 import { byRecency } from './pages/tree.ts';
 import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
 import { replayBehindGap } from './salvage/behind-gap.ts';
@@ -75,15 +71,16 @@ export async function planRecovery(
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
-  const [earlier] = derived.filter(({ origin }) => !isEdited(origin)).sort(byOrigin);
+  const [recovered] = derived.filter(({ origin }) => !isEdited(origin)).sort(byOrigin);
   const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
       const isEmpty =
         error instanceof ToolError && ['recover.nothing', 'mvcc.compacted'].includes(error.code);
-      if (earlier && isEmpty) return undefined;
+      if (derived.length > 0 && isEmpty) return undefined;
       throw error;
     },
   );
+  const earlier = recovered ?? (plan ? undefined : derived.toSorted(byOrigin)[0]);
   // An earlier result with losses ranks below the files that it was made from.
   const applied = plan && schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex;
   const reached = Math.max(
@@ -105,7 +102,7 @@ export async function planRecovery(
   );
   const unused = options.until ? [] : [...refuted, ...derived.filter((one) => keepsPlan || one !== earlier)];
   const rivals = [
-    ...unused.map(({ lenient }) => new BoltView(lenient)),
+    ...unused.flatMap(({ live }) => (live ? new BoltView(live.source) : [])),
     ...(plan && !keepsPlan ? [plan.rows] : []),
   ];
   const disputed = await findDisputedKeys(chosen.rows, rivals, pacer);
@@ -118,31 +115,10 @@ export async function planRecovery(
   };
 }
 
-/** Returns the keys of which a state that was not used has another record. */
-async function findDisputedKeys(
-  rows: BackendView,
-  rivals: readonly BackendView[],
-  pacer: Pacer,
-): Promise<AffectedKey[]> {
-  if (rivals.length === 0) return [];
-  const all = { key: new Uint8Array(), end: new Uint8Array() };
-  const own = await MvccStore.open(new Overlay(rows), pacer);
-  const keys: AffectedKey[] = [];
-  for (const rival of rivals) {
-    const other = await MvccStore.open(new Overlay(rival), pacer).catch(ignoreDamage);
-    for (const head of other?.heads(all) ?? []) {
-      const key = fromLatin1(head.key);
-      if (own.heads({ key, end: undefined })[0]?.modRevision !== head.modRevision)
-        keys.push({ key, doubt: 'conflict' });
-    }
-  }
-  return keys;
-}
-
 type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warnings'>;
 
 async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pacer): Promise<RecoveryPlan> {
-  const planning = startPlanning(inputs, options, pacer);
+  const planning = await startPlanning(inputs, options, pacer);
   const { until, keepsTail, targetVersion } = options;
   const { goal, message, searched } = await findGoal(until, planning);
   const attempt = until ? await bestAttempt(goal, planning) : await furthestAttempt(planning);
@@ -203,11 +179,11 @@ function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Plan
   return isStart || wal.reach(point) < wal.lastIndex ? point.index : undefined;
 }
 
-function startPlanning(
+async function startPlanning(
   { databases: found, wals, derived, warnings }: UsedInputs,
   options: RecoveryOptions,
   pacer: Pacer,
-): Planning {
+): Promise<Planning> {
   const treeOf = ({ live, older }: InputDatabase): InputDatabase['live'] => live ?? older;
   const databases = [
     ...found.filter(treeOf).sort((a, b) => byRecency(treeOf(a)!, treeOf(b)!)),
@@ -224,7 +200,7 @@ function startPlanning(
     );
   // An undamaged file needs a recovery only together with another input, or to go back in time.
   if (databases.length === 1 && wals.length === 0 && !options.until) databases[0]!.isSuspect = true;
-  const foreign = findForeignWal({ databases, wals });
+  const foreign = await findForeignWal({ databases, wals, pacer });
   if (foreign && !options.isClusterIdIgnored) throw foreign;
   if (foreign) warnings.push(`${foreign.message}; the result can mix the data of two clusters`);
   const applied = trees.map((tree) => ({ index: tree!.index!, term: tree!.schema.term }));
@@ -306,7 +282,9 @@ async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | un
   if (salvaged && !salvaged.isAtGoal && !salvaged.point && goal.index < Infinity) return exact;
   if (!salvaged || !exact) return salvaged ?? exact;
   const lead = salvaged.revision - exact.revision || (salvaged.point?.index ?? 0) - (exact.point?.index ?? 0);
-  return lead > 0 ? salvaged : exact;
+  if (lead <= 0) return exact;
+  const isTied = salvaged.salvaged!.isTied || exact.base.path === salvaged.base.path;
+  return isTied ? salvaged : { ...salvaged, rival: exact };
 }
 
 /** Returns whether a database that was not usable may hold later writes. The end of a WAL says nothing about that. */

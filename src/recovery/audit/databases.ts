@@ -41,15 +41,30 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
     const { name, origin, damage } = database;
     // If the source is the older tree of a file, the live tree is a witness like any other.
     const isSource = name === source?.witness?.name && audit.claim.source?.kind === 'live';
+    // A derived backup is no evidence for its sources, but an exact one can contradict the result.
+    const isEvidence = !origin || isEdited(origin);
     const isCompared =
-      source !== undefined && !isSource && damage === undefined && (!origin || isEdited(origin));
+      source !== undefined && !isSource && damage === undefined && (isEvidence || !startsHistory(origin));
     const loss =
       isSource && damage === undefined
         ? undefined
         : placeDatabase(database, audit, { isSource, isProven: source !== undefined });
-    if (loss) audit.losses.push(loss);
-    else if (source && !isSource && damage !== undefined) await auditDamaged(database, audit);
-    else if (isCompared && (await agrees(database, audit, source)) && !isCopy(database, source.witness))
+    if (loss) {
+      audit.losses.push(loss);
+      const isSameHistory = loss.kind === 'later-writes' && database.revision > audit.result.revision;
+      const { unconfirmedKeys } = await compareRecords(
+        database,
+        audit,
+        isSameHistory ? audit.result.revision : 0,
+      );
+      for (const key of unconfirmedKeys) audit.keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+    } else if (source && !isSource && damage !== undefined) await auditDamaged(database, audit);
+    else if (
+      isCompared &&
+      (await agrees(database, audit, source)) &&
+      isEvidence &&
+      !isCopy(database, source.witness)
+    )
       confirmedRevision = Math.max(confirmedRevision, database.revision);
   }
   return confirmedRevision;
@@ -59,15 +74,40 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
  * Records a loss if the readable records of a damaged database differ from the result in more than damage explains: they
  * have other keys at the same revisions, or most of them have other values.
  */
-async function auditDamaged(
-  { name, source, metas, member }: DatabaseWitness,
-  { result, ownWals, losses, keys, pacer }: AuditCase,
-): Promise<void> {
+async function auditDamaged(database: DatabaseWitness, audit: AuditCase): Promise<void> {
+  const { name, member } = database;
+  const { ownWals, losses, keys } = audit;
   if (member?.wal && ownWals.has(member.wal)) return;
+  const { equal, different, renamed, unconfirmedKeys } = await compareRecords(database, audit, 0);
+  if (renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size))
+    return;
+  losses.push({
+    kind: 'history',
+    message: `${name} is damaged, but its readable records are of another history`,
+  });
+  for (const key of unconfirmedKeys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+}
+
+/** The revisions at which the result has the same record, another one, or one of another key. */
+interface RecordComparison {
+  equal: Set<number>;
+  different: Set<number>;
+  renamed: Set<number>;
+  /** The `latin1` keys of the records that the result lacks. */
+  unconfirmedKeys: Set<string>;
+}
+
+/** Looks up the readable puts after a revision in the result. */
+async function compareRecords(
+  { source, metas, damage }: DatabaseWitness,
+  { result, pacer }: AuditCase,
+  after: number,
+): Promise<RecordComparison> {
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
   const unconfirmedKeys = new Set<string>();
   let count = 0;
   const compare = (row: Pair, revision: number): boolean => {
+    if (revision <= after) return true;
     const own = result.rows.get('key', row.key);
     if (own && compareBytes(own, row.value) === 0) equal.add(revision);
     else {
@@ -84,14 +124,9 @@ async function auditDamaged(
       record.isTombstone || record.isEmpty || compare(row, record.main);
     await eachRecord(new BoltView(source), { pacer }, visit).catch(ignoreDamage);
   }
-  await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
-  if (renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size))
-    return;
-  losses.push({
-    kind: 'history',
-    message: `${name} is damaged, but its readable records are of another history`,
-  });
-  for (const key of unconfirmedKeys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  if (damage !== undefined)
+    await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
+  return { equal, different, renamed, unconfirmedKeys };
 }
 
 function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
@@ -123,11 +158,13 @@ function placeDatabase(
     isRenumbered ||
     (!database.isOpen && looksRestored(database) && isNeverRestored(audit) && !origin);
   // The WAL of its own directory explains a database whose records and consistent index do not fit.
-  const isOwn =
-    database.member?.wal !== undefined && audit.ownWals.has(database.member.wal) && !isOtherCluster;
+  const isTied = database.member?.wal !== undefined && audit.ownWals.has(database.member.wal);
+  const isOwn = isTied && !isOtherCluster;
   if (isOtherHistory && !isOwn) {
     // Only the comparison with a proven result can confirm an ancestor, and a salvage may have taken its records.
     const isAncestor = isProven && revision <= result.revision && mayDescend(audit, database);
+    if (isTied && isProven)
+      return { kind: 'entries', message: `the WAL of ${name} continues another history` };
     if (isAncestor || (claim.until && !isOtherCluster && revision > result.revision)) return undefined;
     return { kind: 'history', message: `${name} is of another history, and may hold later writes` };
   }

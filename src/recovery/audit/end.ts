@@ -1,17 +1,24 @@
 /** Places every WAL, and proves that no write was acknowledged after the result. */
 import { listNames } from '../../bytes/disk/directory.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
+import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
+import { replayWal } from '../../member/replay.ts';
+import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
-import { compareWals, writeIn } from '../../state/shared-history.ts';
+import { compareWals } from '../../state/shared-history.ts';
+import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { emptyDatabase } from '../../store/empty-database.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
-import type { DatabaseWitness, WalWitness } from './witnesses.ts';
+import type { WalWitness } from './witnesses.ts';
 
 /** Records the losses that the WALs show, and the limits on what is known about the end. */
 export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
@@ -31,9 +38,9 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (tail) losses.push(tail);
   const gap = findGap(wals, audit);
   if (gap) later(gap);
-  for (const one of isProven ? wals : []) {
-    if (await isPlaced(one, audit)) continue;
-    later(`nothing shows that ${one.name} is older`);
+  for (const one of wals) {
+    if (await isPlaced(one, audit, isProven)) continue;
+    if (isProven) later(`nothing shows that ${one.name} is older`);
     for (const key of distinct(namedKeys(one.wal.entries({ after: 0, upTo: Infinity }), 'not-applied')))
       audit.keys.push(key);
   }
@@ -106,29 +113,43 @@ function isOfHistory(one: WalWitness, { result, ownWals, losses }: AuditCase): b
 
 /**
  * Returns whether the indexes of a WAL can be compared with that of the result. A new cluster numbers its entries anew, so a
- * WAL that is not tied to the result needs a database that places it, or a write that the result has.
+ * WAL that is not tied to the result must lead to an earlier state of it, or hold a write that the result has.
  */
-async function isPlaced(one: WalWitness, audit: AuditCase): Promise<boolean> {
-  const { witnesses, result, ownWals, pacer } = audit;
-  const { wal, member } = one;
-  if (ownWals.has(one)) return true;
-  const entriesAfter = (after: number): Iterable<WalEntry> => wal.entries({ after, upTo: result.index });
-  const isEarlier = (database: DatabaseWitness): boolean =>
-    database.damage === undefined &&
-    database.revision + countCertainRevisions(entriesAfter(database.index)) <= result.revision;
-  const own = witnesses.databases.filter((database) => member !== undefined && database.member === member);
-  if (own.some(isEarlier) || countWrites(entriesAfter(0)) === 0) return true;
-  const anchors = await findAnchors(result.rows, entriesAfter(0), pacer).catch(ignoreDamage);
+async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): Promise<boolean> {
+  const { result, ownWals, pacer, disk } = audit;
+  const entries = (): Iterable<WalEntry> => one.wal.entries({ after: 0, upTo: result.index });
+  if (ownWals.has(one) || countWrites(entries()) === 0) return true;
+  const state = isProven ? await replayMember(one, audit) : undefined;
+  if (state)
+    return (
+      state.revision <= result.revision &&
+      (await findConflictingKeys(state, result, { pacer, disk })).size === 0
+    );
+  const anchors = await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage);
   return anchors !== undefined && anchors.length > 0;
 }
 
-function countCertainRevisions(entries: Iterable<WalEntry>): number {
-  let count = 0;
-  for (const entry of entries) {
-    const op = writeIn(entry);
-    if (op && mustWrite(op)) count++;
-  }
-  return count;
+/** Returns the state to which a WAL leads by the result's index. Returns undefined if it has no undamaged base. */
+async function replayMember(
+  { wal, member, name }: WalWitness,
+  { witnesses, result, pacer }: AuditCase,
+): Promise<PlacedState | undefined> {
+  const database = witnesses.databases.find(
+    (one) => member !== undefined && one.member === member && one.damage === undefined,
+  );
+  if ((database?.index ?? 0) + 1 < wal.firstIndex || (!database && !isFromStart(wal))) return undefined;
+  const version = dataVersionOf(database?.schema, wal);
+  const rows = new Overlay(new BoltView(database?.source ?? emptyDatabase(name, version).source));
+  const options = {
+    version,
+    commit: wal.lastIndex,
+    upTo: result.index,
+    hasTerm: false,
+    passwordCost: THROWAWAY_PASSWORD_COST,
+    pacer,
+  };
+  const replay = await replayWal(rows, wal, options).catch(ignoreDamage);
+  return replay && placeState(rows, name);
 }
 
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */

@@ -94,12 +94,16 @@ function withOverflow(page: Page, count: number, { source, pageSize }: PagedFile
   if (wanted <= pageSize) return page;
   // A damaged size must not cause a huge read. The next page header ends the leaf anyway.
   const sizeMax = Math.min(wanted, source.size - page.offset, LONG_PAGE_SIZE_MAX);
-  let size = pageSize;
+  const isSizeCertain = Math.ceil(elementsEnd / pageSize) === page.overflow + 1;
+  let size = isSizeCertain ? sizeMax : pageSize;
   while (size + HEADER_SIZE <= sizeMax && !isPageStart(source, page.offset + size, pageSize))
     size += pageSize;
   size = Math.min(size, sizeMax);
   const bytes = new Uint8Array(Math.ceil(size / 8) * 8);
   source.readInto(page.offset, bytes.subarray(0, size));
+  // An overflow page with a header of its own is stale or reused, and counts as zeroed.
+  for (let at = pageSize; at + HEADER_SIZE <= size; at += pageSize)
+    if (hasOwnId(bytes, at, (page.offset + at) / pageSize)) bytes.fill(0, at, at + pageSize);
   const whole = new Page();
   whole.place(bytes, new Uint32Array(bytes.buffer), 0, size);
   whole.offset = page.offset;

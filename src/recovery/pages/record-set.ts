@@ -37,6 +37,14 @@ export class RecordSet {
   continuations: TreeLeaves['continuations'] = [];
   /** Number of records that were compared between different files, by outcome. */
   readonly #compared = { equal: 0, different: 0 };
+  /** Highest revision with each outcome. */
+  #lastEqual = 0;
+  #lastDifferent = 0;
+
+  /** Whether different sources have records in common, and these end with an equal one. */
+  get isTied(): boolean {
+    return this.#lastEqual > this.#lastDifferent;
+  }
 
   /** Adds the records of a tree's intact leaves. */
   addTree(tree: StateTree, { records, holes, continuations }: TreeLeaves): void {
@@ -113,8 +121,12 @@ export class RecordSet {
   }
 
   #merge(best: FoundRecord, other: FoundRecord): void {
+    const isReplayed = best.holders !== 0;
     best.holders |= other.holders;
     best.isRevisionEnd = best.isRevisionEnd || (other.isRevisionEnd ?? best.isRevisionEnd);
+    // A replay of the WAL has the exact records, unlike those that were rebuilt.
+    if (!best.origin.source && other.origin.by === 'tree' && isReplayed)
+      this.#count(compareBytes(readRecord(best), readRecord(other)) === 0, best, other);
     if (!best.origin.source || !other.origin.source) return;
     // A leaf that was rewritten has many old copies in its file. They are compared only if no tree holds the record.
     if (best.origin.source === other.origin.source && best.origin.by === 'tree') return;
@@ -130,7 +142,9 @@ export class RecordSet {
     if (best.origin.source !== other.origin.source) this.#count(isEqual, best, other);
   }
 
-  #count(isEqual: boolean, { origin: a }: FoundRecord, { origin: b }: FoundRecord): void {
+  #count(isEqual: boolean, { origin: a, main }: FoundRecord, { origin: b }: FoundRecord): void {
+    if (isEqual) this.#lastEqual = Math.max(this.#lastEqual, main);
+    else this.#lastDifferent = Math.max(this.#lastDifferent, main);
     const compared = this.#compared;
     compared[isEqual ? 'equal' : 'different']++;
     if (compared.different > Math.max(DIFFERENCES_MAX, compared.equal))

@@ -54,6 +54,8 @@ export interface Salvaged extends Repaired {
   term: number | undefined;
   /** Whether the newest records may be missing. */
   isOpenEnded: boolean;
+  /** Whether common records show that the sources share a history. */
+  isTied: boolean;
   losses: Loss[];
   warnings: string[];
 }
@@ -100,8 +102,8 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   rows.put('meta', Buffer.from('consistent_index'), encodeIndex(historyEnd.index ?? trees[0]?.index ?? 1));
   const term = historyEnd.index === trees[0]?.index ? trees[0]?.schema.term : undefined;
   const walTerm = job.wal.termAt(historyEnd.index ?? 0);
-  if (TRAITS[version].storesTerm && term === undefined && walTerm)
-    rows.put('meta', Buffer.from('term'), encodeIndex(walTerm));
+  if (TRAITS[version].storesTerm && term === undefined && (walTerm || !rows.get('meta', Buffer.from('term'))))
+    rows.put('meta', Buffer.from('term'), encodeIndex(walTerm ?? 1));
   const isCut = revision < historyEnd.revision;
   const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];
   if (repaired.compactRevision > compactRevision)
@@ -115,6 +117,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     index: isCut ? undefined : historyEnd.index,
     term,
     isOpenEnded: historyEnd.isOpenEnded && !isCut,
+    isTied: set.isTied,
     warnings,
     losses: [
       ...describeHoles(

@@ -8,7 +8,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
-import { encodeIndex, type Row } from '../../store/schema/rows.ts';
+import { type Row } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { Loss } from '../../state/losses.ts';
 import type { StateTree } from '../pages/tree.ts';
@@ -47,11 +47,8 @@ export function assembleSmallBuckets(
     losses.push({ kind: 'bucket', message: `${content} ${state}` });
   }
   if (trees[0]?.damaged.has('lease')) putRows(rows, 'lease', trees[0].rows.get('lease')?.filter(isLeaseRow));
-  if (trees.every(({ damaged }) => damaged.has('meta')) && TRAITS[version].storesTerm) {
-    rows.put('meta', Buffer.from('term'), encodeIndex(1));
-    if (TRAITS[version].hasStorageVersion)
-      rows.put('meta', Buffer.from('storageVersion'), Buffer.from(`${version}.0`));
-  }
+  if (trees.every(({ damaged }) => damaged.has('meta')) && TRAITS[version].hasStorageVersion)
+    rows.put('meta', Buffer.from('storageVersion'), Buffer.from(`${version}.0`));
   return { rows, losses };
 }
 

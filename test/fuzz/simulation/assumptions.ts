@@ -52,7 +52,7 @@ function endsCleanly(input: Input): boolean {
   const end = recordsOf(segment).findLast(({ isIntact }) => isIntact)?.end;
   if (end === undefined) return false;
   const content = damagedBytes(segment)!;
-  if (hasDamage(segment, 'cut')) return content.length === end;
+  if (hasDamage(segment, 'cut')) return content.subarray(end).every((byte) => byte === 0);
   const isTorn = segment.damage?.some(
     ({ kind, offset, bytes }) => kind !== 'flipped' && offset + bytes.length > end,
   );
@@ -67,6 +67,16 @@ export function shownEntries(input: Input, committed: ReadonlySet<TrueEntry>): T
     return file.entry && !isDamaged(file) ? file.entry : [];
   });
   return entries.filter((entry) => committed.has(entry));
+}
+
+/** Returns the highest index that intact records and undamaged databases show to be committed. */
+function shownCommit({ kind, files }: Input): number {
+  if (kind !== 'directory') return Infinity;
+  const indexes = files.flatMap((file) => {
+    if (file.records) return recordsOf(file).flatMap(({ commit, isIntact }) => (isIntact ? commit : []));
+    return file.entry && !isDamaged(file) ? file.entry.index : [];
+  });
+  return Math.max(0, ...indexes);
 }
 
 /** Returns the newest committed entry that the input holds, or whose loss it shows. */
@@ -94,7 +104,7 @@ export function seemsToEndAt(
   const ids = new Set(inputs.filter(endsCleanly).map(({ memberId }) => memberId));
   for (const input of inputs) {
     const later = shownEntries(input, committed).filter(({ serial }) => serial > entry.serial);
-    if (later.some(({ index }) => index <= (input.commit ?? Infinity))) return false;
+    if (later.some(({ index }) => index <= shownCommit(input))) return false;
     if (later.length > 0) ids.delete(input.memberId);
   }
   return entry.voters.filter((id) => ids.has(id)).length > entry.voters.length / 2;
@@ -168,11 +178,23 @@ function hasSecondCopy({ was, is, file }: ChangedRecord, inputs: readonly Input[
 }
 
 /**
- * Returns whether an entry of a later history has the revision and the keys of an ancestor of `result`. A new cluster
- * that has written no key yet looks like an old copy.
+ * Returns whether an entry of a later history cannot be told from an ancestor of `result`, which is compacted at
+ * `compactRevision`. Below the compaction, only the keys that are still live can contradict it.
  */
-export function looksLikeAncestor({ history, state }: TrueEntry, result: TrueEntry): boolean {
+export function looksLikeAncestor(
+  { history, state }: TrueEntry,
+  result: TrueEntry,
+  compactRevision: number,
+): boolean {
+  if (history === result.history) return false;
   const hasSameKeys = (other: TrueEntry): boolean =>
     other.state.revision === state.revision && isDeepStrictEqual(other.state.keys, state.keys);
-  return history !== result.history && ancestorsOf(result).some(hasSameKeys);
+  if (state.revision >= compactRevision) return ancestorsOf(result).some(hasSameKeys);
+  const fieldsOf = (record = ''): number[] => record.split(',', 3).map(Number);
+  return [...result.state.keys].every(([key, record]) => {
+    const [modified, created, version] = fieldsOf(record) as [number, number, number];
+    const [, createdBefore, versionBefore] = fieldsOf(state.keys.get(key));
+    if (modified <= state.revision) return state.keys.get(key) === record;
+    return created > state.revision || (created === createdBefore && version > versionBefore!);
+  });
 }

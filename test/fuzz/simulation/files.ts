@@ -12,6 +12,8 @@ export interface RecordSpan {
   start: number;
   end: number;
   entry?: TrueEntry | undefined;
+  /** The commit index that the WAL shows from this record on. */
+  commit: number;
 }
 
 export interface Damage {

@@ -1,17 +1,16 @@
 /** Judges one recovery against the true history. */
 import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
-import { ToolError } from '../../../src/errors.ts';
 import { hasSilentDamage, looksLikeAncestor, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { hasDamage, type Input, isIntact } from './files.ts';
-import { outcomeOf, type Recovery, type Result } from './recovery.ts';
+import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
 import { ancestorsOf, isSameState, leaseAndValueOf, newestOf, type TrueEntry } from './state.ts';
 
 /** A broken promise. `excuse` names the assumption that exempts it. */
 export interface Fault {
   kind: string;
   detail: string;
-  excuse?: 'unprotected-bytes' | 'clean-end' | undefined;
+  excuse?: 'unprotected-bytes' | 'clean-end' | 'like-an-ancestor' | undefined;
 }
 
 /** A key whose record in the result is not the true one. */
@@ -42,11 +41,15 @@ const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
   uncommitted: ({ isGenuine, isChangedLater }) => isGenuine && isChangedLater,
 };
 
+/** The errors with which a recovery may end. Damage in an input is never one. */
+const REFUSALS = ['agreement.cluster', 'mvcc.compacted', 'mvcc.future', 'recover.nothing', 'recover.until'];
+
 export async function judge(recovery: Recovery, moment: Moment): Promise<Fault[]> {
   const { result, error } = recovery;
   const faults: Fault[] = [];
   if (recovery.hasChangedInput) faults.push({ kind: 'changed-input', detail: 'an input has changed' });
-  if (!result && !(error instanceof ToolError)) faults.push({ kind: 'crash', detail: String(error) });
+  if (!result && !REFUSALS.includes(outcomeOf(recovery)))
+    faults.push({ kind: 'crash', detail: String(error) });
   if ((!result || result.verdict === 'PARTIAL') && mustSucceed(recovery))
     faults.push({
       kind: 'too-strict',
@@ -116,9 +119,9 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
       .flatMap((input) => shownEntries(input, committed))
       .filter((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
     if (later.length === 0) return undefined;
-    const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest));
+    const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest, compactRevisionOf(result)));
     const detail = `${end}, but an input has entry ${later[0]!.index}`;
-    return { kind: 'ignored-later-input', detail, excuse: isOldCopy ? 'clean-end' : excuse };
+    return { kind: 'ignored-later-input', detail, excuse: isOldCopy ? 'like-an-ancestor' : excuse };
   }
   const reached = newestOf(matches.filter((entry) => committed.has(entry)));
   if (!reached) return { kind: 'complete-uncommitted', detail: `${end}, which is not committed` };

@@ -3,12 +3,12 @@ import { verify } from '../../../src/check/verify.ts';
 import { RefusedError } from '../../../src/errors.ts';
 import { indexOf } from '../../../src/store/schema/rows.ts';
 import type { Random } from '../../support/mutate.ts';
-import { hasSilentDamage, reachOf } from './assumptions.ts';
+import { hasSilentDamage, looksLikeAncestor, reachOf } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { addDamage, drawStale, type TryOptions } from './draw.ts';
 import { type Input, isIntact, PAGE_SIZE } from './files.ts';
 import { type Fault, matchesOf, uncommittedIn } from './judge.ts';
-import { outcomeOf, type Recovery, type Result } from './recovery.ts';
+import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
 import { isSameState, newestOf, type TrueEntry, viewOf } from './state.ts';
 
 export interface Try {
@@ -95,7 +95,10 @@ const oneMoreInput: Property = async (more, attempt) => {
     return found !== fewer.result!.state.keys.get(key) && !more.result?.names(key) && !isInTail;
   });
   if (lost.length === 0) return undefined;
-  const excuse = (await hasSilentDamage(more)) ? 'unprotected-bytes' : undefined;
+  const reached = more.result && newestOf(matchesOf(more, more.result, moment));
+  const isOldCopy = reached && looksLikeAncestor(truth, reached, compactRevisionOf(more.result!));
+  const damageExcuse = (await hasSilentDamage(more)) ? 'unprotected-bytes' : undefined;
+  const excuse = isOldCopy ? 'like-an-ancestor' : damageExcuse;
   return { kind: 'property-2', detail: `input ${position} loses ${lost.join(' ')}`, excuse };
 };
 

@@ -200,6 +200,6 @@ export class RaftMember {
     const { writer, records } = this.#segments.at(-1)!;
     const start = writer.size;
     this.#crc = encodeRecord(writer, { type, data, crc: this.#crc });
-    records.push({ start, end: writer.size, entry });
+    records.push({ start, end: writer.size, entry, commit: this.#saved.commit });
   }
 }

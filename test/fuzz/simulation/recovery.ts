@@ -5,6 +5,7 @@ import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { placeState } from '../../../src/state/comparison.ts';
 import { readLost } from '../../support/recovery-truth.ts';
 import { UNSYNCED_DISK } from '../../support/simulated-member.ts';
 import type { TryOptions } from './draw.ts';
@@ -78,6 +79,9 @@ function fingerprintsIn(folder: string): string {
   });
   return lines.sort().join('\n');
 }
+
+export const compactRevisionOf = ({ bytes }: Result): number =>
+  placeState(viewOf(bytes), 'the result').compactRevision;
 
 /** Returns the verdict, or the code of the error. */
 export function outcomeOf({ result, error }: Recovery): string {

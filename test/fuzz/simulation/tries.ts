@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { randomFor } from '../../support/mutate.ts';
 import { SEED } from '../../support/tier.ts';
+import { hasSilentDamage } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { drawInputs, drawOptions } from './draw.ts';
 import { drawHistory } from './history.ts';
@@ -59,9 +60,10 @@ async function runTry(number: number, moments: readonly Moment[], folder: string
   const options = drawOptions(random, moment);
   const property = random.pick(PROPERTIES);
   if (random.chance(0.1)) {
-    const earlier = resultAsInput(await run(drawInputs(random, moment), { keepsTail: false }), moment);
+    const first = await run(drawInputs(random, moment), { keepsTail: false });
+    const earlier = resultAsInput(first, moment);
     // A result that is already wrong would be blamed twice.
-    if (earlier && faults.length === 0)
+    if (earlier && faults.length === 0 && (earlier.lossyState || !(await hasSilentDamage(first, true))))
       inputs.splice(random.below(inputs.length + 1), random.below(2), earlier);
   }
   const recovery = await run(inputs, options);
