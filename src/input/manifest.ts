@@ -217,7 +217,11 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   if (typeof format === 'number' && format > FORMAT) {
     const message = `the bundle is of format ${format}, and this build knows ${FORMAT}`;
     const hint = 'use a newer etcdkit, or unpack it with tar';
-    throw new UnsupportedError('bundle.manifest', message, { where: { file: MANIFEST_NAME }, hint });
+    throw new UnsupportedError('bundle.manifest', message, {
+      where: { file: MANIFEST_NAME },
+      hint,
+      affects: 'format',
+    });
   }
   if (format !== FORMAT) fail('format', `is not ${FORMAT}`);
   if (typeof sha256 !== 'string') fail('sha256', 'is missing');

@@ -243,6 +243,13 @@ export function checkMetas(source: Source, metas: Metas, report: (finding: Findi
   }
 }
 
+/** Throws the first damage to a meta page. A copy of the live tree would hide that a later commit may be lost. */
+export function assertMetas(source: Source, metas: Metas): void {
+  checkMetas(source, metas, ({ code, message, where }) => {
+    throw new CorruptError(code, message, { where });
+  });
+}
+
 /** Encodes a meta page: 80 bytes of page header and meta, including the checksum, padded to the page size. */
 export function encodeMetaPage(meta: Meta): Uint8Array {
   const bytes = new Uint8Array(meta.pageSize);

@@ -21,6 +21,7 @@ import { type OpenedInput, openInput } from '../../input/input.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
 import { describePeers } from '../../member/membership.ts';
+import { unsupportedVersionOf } from '../../member/data-version.ts';
 import { readFinalCluster } from '../../member/reader.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
@@ -222,7 +223,10 @@ async function openMember(
     );
     const isRemoved = members.every(({ id }) => id !== base.wal.reader.metadata?.nodeId);
     const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
+    const version = unsupportedVersionOf(base.schema, base.wal);
+    const unknownRules = version && `etcd ${version} wrote the WAL, and its rules are unknown`;
     if (!acceptsLoss) {
+      assertNoLoss('recover.loss', unknownRules, 'upgrade the cluster');
       assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
       assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
       assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');

@@ -2,6 +2,7 @@
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { HistoryCheck } from '../../../check/history.ts';
 import { checkDigest } from '../../../format/backup/trailer.ts';
+import { assertMetas } from '../../../format/bolt/meta.ts';
 import { assertUnchanged, type Database, startDigest } from '../../../store/database.ts';
 import {
   type CopiedRows,
@@ -26,6 +27,7 @@ async function copyChecked(
   { edits, history, pacer }: { edits: Edits | undefined; history: PageObserver | undefined; pacer: Pacer },
 ): Promise<CopiedRows> {
   const { bolt, source, contentSize, trailer } = database;
+  assertMetas(source, bolt.metas);
   using digest = startDigest(database);
   const copied = await copyBolt(bolt, writer, {
     edits,

@@ -9,6 +9,7 @@ import { checkSchema } from '../../../check/schema.ts';
 import { CorruptError, type FindingSink, ToolError, UnsupportedError } from '../../../errors.ts';
 import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
+import { assertMetas } from '../../../format/bolt/meta.ts';
 import type { Database } from '../../../store/database.ts';
 import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
 import { readSmallRows, type Row } from '../../../store/schema/rows.ts';
@@ -147,8 +148,9 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
   return { rows, state, version, revision: newestRevision(bolt) };
 }
 
-/** Throws the first damage that `verify` finds in the small buckets. The members do not count, since a restore replaces them. */
-export async function assertSchema({ source }: Database, pacer: Pacer): Promise<void> {
+/** Throws the first damage that `verify` finds in the meta pages, and in the small buckets except the members. */
+export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Promise<void> {
+  assertMetas(source, bolt.metas);
   const report: FindingSink = (finding) => {
     if (finding.code !== 'schema.membership') throwDamage(finding);
   };
