@@ -25,6 +25,8 @@ const READ_ONLY_REQUESTS: readonly Outcome['what'][] = [
   'authRoleList',
 ];
 
+const UNORDERED = 'the role has several permissions for that key, in an unknown order';
+
 /** A request that was rejected and had no effect. Every member rejects it in the same way. */
 export interface RejectedEntry {
   index: number;
@@ -42,7 +44,7 @@ export interface Replay {
   rejected: RejectedEntry[];
   /** Requests that this version applies at a replay, but that the running member may have rejected. */
   ambiguous: RejectedEntry[];
-  /** Requests that were rejected, but that a member of an earlier patch release has applied. */
+  /** Requests whose outcome depends on the release of etcd, such as those that only earlier patch releases apply. */
   disputed: RejectedEntry[];
   /** Index of the last WAL entry. Entries after `to` are not known to be committed. */
   lastIndex: number;
@@ -116,7 +118,7 @@ export async function replayEntries(
       counts.set(what, (counts.get(what) ?? 0) + 1);
       if (rejection && !READ_ONLY_REQUESTS.includes(what))
         rejected.push({ index, what, reason: rejection.message });
-      if (isDisputed) disputed.push({ index, what, reason: rejection!.message });
+      if (isDisputed) disputed.push({ index, what, reason: rejection?.message ?? UNORDERED });
       if (bypassed && !READ_ONLY_REQUESTS.includes(what))
         ambiguous.push({ index, what, reason: bypassed.message });
     } catch (error) {

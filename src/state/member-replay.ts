@@ -78,12 +78,12 @@ export function describeAmbiguous(
   return [applied, describeDisputed(replay)].filter((warning) => warning !== undefined);
 }
 
-/** Returns a sentence on the rejected requests that the member may have applied, if there are any. */
+/** Returns a sentence on the requests that may have had another outcome on the member, if there are any. */
 export function describeDisputed({ disputed }: Pick<Replay, 'disputed'>): string | undefined {
   const [first] = disputed;
   return (
     first &&
-    `the replay rejected ${plural(disputed.length, 'request')} that earlier patch releases of etcd apply, first entry ${first.index} (${first.reason})`
+    `the outcome of ${plural(disputed.length, 'request')} depends on the release of etcd, first entry ${first.index} (${first.reason})`
   );
 }
 

@@ -50,7 +50,7 @@ export interface Outcome {
    * request with this error.
    */
   bypassed?: ToolError;
-  /** Whether the request is rejected only by a check that earlier patch releases lack, so that they apply it. */
+  /** Whether another release has another outcome. Earlier patch releases lack checks, and Go's sort is not stable. */
   isDisputed?: boolean;
 }
 
@@ -135,8 +135,11 @@ export class Applier {
     if (found.kind === 'v2') return attempt('v2', () => this.cluster.applyV2(found.request));
     const name = nameOf(found.request, where);
     const { request } = found;
+    const { authRoleGrantPermission: grant } = request;
+    const isUncertain = grant !== undefined && this.users.isGrantUncertain(grant);
     const outcome = this.#requested(name, request, rules);
-    const { perm } = request.authRoleGrantPermission ?? {};
+    if (isUncertain && !outcome.rejection) return { ...outcome, isDisputed: true };
+    const { perm } = grant ?? {};
     if (outcome.rejection && rules.mayGrantEmptyRange && perm && !isPermissible(perm))
       return { ...outcome, isDisputed: true };
     if (!outcome.rejection || !request.txn || rules === LIVE_RULES || this.#passesChecks(request))

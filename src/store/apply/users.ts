@@ -29,6 +29,8 @@ export const THROWAWAY_PASSWORD_COST = 4;
 const ENABLED_KEY = Buffer.from('authEnabled');
 const REVISION_KEY = Buffer.from('authRevision');
 const FIRST_REVISION = 1;
+/** Number of items up to which Go's `sort.Sort` keeps the order of equal ones. */
+const STABLE_SORT_MAX = 12;
 /** The permission that the root role always has, regardless of the permissions stored for it. */
 const EVERYTHING: Permission = {
   permType: PERMISSION_TYPE.readWrite,
@@ -59,6 +61,8 @@ export class Users {
   readonly #passwordCost: number;
   /** Cache of each user's combined permissions, by user name. It is cleared when users or roles change. */
   readonly #rights = new Map<string, Rights>();
+  /** The roles in which etcd may have put the permissions of one key into another order. */
+  readonly #unorderedRoles = new Set<string>();
 
   /** Loads the auth state from the backend. Throws `CorruptError` if the stored state is malformed. */
   constructor(backend: Backend, passwordCost = PASSWORD_COST) {
@@ -261,8 +265,16 @@ export class Users {
     const keyPermission = isSame
       ? role.keyPermission.map((one) => (one === first ? perm : one))
       : [...role.keyPermission, perm].sort((a, b) => compareBytes(a.key, b.key));
+    if (!isSame && keyPermission.length > STABLE_SORT_MAX) this.#unorderedRoles.add(name);
     this.#writeRole({ ...role, keyPermission });
     this.#advance();
+  }
+
+  /** Returns whether it is unknown which permission a grant replaces, because etcd takes the first one of its key. */
+  isGrantUncertain({ name, perm }: AuthRoleGrantPermissionRequest): boolean {
+    if (!perm || !this.#unorderedRoles.has(name)) return false;
+    const ofKey = this.role(name)?.keyPermission.filter(({ key }) => compareBytes(key, perm.key) === 0) ?? [];
+    return ofKey.length > 1 && ofKey.some(({ rangeEnd }) => compareBytes(rangeEnd, perm.rangeEnd) === 0);
   }
 
   revokePermission({ role: name, key, rangeEnd }: AuthRoleRevokePermissionRequest): void {
