@@ -7,7 +7,7 @@ import { CorruptError } from '../errors.ts';
 export type AdvisedStep =
   | { kind: keyof typeof PLAIN_STEPS }
   | { kind: 'restore'; path: string; hasDigest: boolean }
-  | { kind: 'defrag' | 'fetch-again' | 'convert' | 'check-all-layers'; path: string }
+  | { kind: 'defrag' | 'fetch-again' | 'convert' | 'check-all-layers' | 'check-member'; path: string }
   /** The hint of the error that ended the check. */
   | { kind: 'hint'; hint: string };
 
@@ -106,6 +106,7 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
       'all of it can be read; etcd starts from it once it is converted',
       `etcdkit convert ${file} --to bolt -o NEW`,
     ],
+    'check-member': ['the WAL beside it can hold later writes; to check both', `etcdkit verify ${file}`],
     'check-all-layers': [
       'no damage in the checked layers; to check all of them',
       `etcdkit snapshot verify ${file}`,

@@ -6,6 +6,7 @@ import { role, user, type User } from '../format/proto/authpb.ts';
 import { ALARM_NAMES, ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
+import { checkBucketsExist } from '../store/database.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import {
   type BucketName,
@@ -29,8 +30,6 @@ import type { DatabaseWalk } from './database.ts';
 
 const AUTH_FIELDS = ['authEnabled', 'authRevision'];
 const CLUSTER_FIELDS: string[] = [CLUSTER_VERSION, DOWNGRADE];
-/** Buckets without which a server refuses the file or loses all data. */
-const ESSENTIAL = new Set(['key', 'meta']);
 
 /** Reports a schema finding. `at` is either the name of a bucket and key, or a full location. */
 type Report = (
@@ -100,18 +99,9 @@ export function olderVersionFinding(version: string, file: string): Finding {
 }
 
 function checkBuckets(walk: DatabaseWalk, report: Report): void {
-  const present = new Set(walk.bolt.buckets().map((bucket) => bucket.label));
-  for (const name of BUCKETS) {
-    if (present.has(name)) continue;
-    const severity = ESSENTIAL.has(name) ? 'fatal' : 'lossy';
-    const where = { page: walk.bolt.live.root, bucket: name };
-    report(
-      'schema.bucket',
-      severity,
-      `bucket ${name} is missing, which every server creates when it starts`,
-      where,
-    );
-  }
+  checkBucketsExist(walk.bolt, ({ code, severity, message, where }) =>
+    report(code, severity, message, where),
+  );
   for (const { label, pageId } of walk.bolt.buckets()) {
     if ((BUCKETS as readonly string[]).includes(label)) continue;
     const where = { page: pageId, bucket: label };

@@ -5,6 +5,7 @@ import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } fr
 import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
+import { memberAround } from '../member/locate.ts';
 import { type InputKind, isDirectoryKind } from '../member/paths.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
 import type { AdvisedStep } from './advice.ts';
@@ -146,6 +147,8 @@ function stepForFile(path: string, kind: VerifyReport['kind'], findings: Finding
   const isFullyChecked = findings
     .layers()
     .every(({ layer, status }) => layer === 'log' || status === 'checked');
+  const memberDir = kind === 'database' ? memberAround(path) : undefined;
+  if (findings.damageCount === 0 && memberDir !== undefined) return { kind: 'check-member', path: memberDir };
   if (findings.damageCount === 0)
     return isFullyChecked
       ? { kind: 'restore', path, hasDigest: kind === 'backup' }

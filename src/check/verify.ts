@@ -14,6 +14,7 @@ import { fingerprintOf } from '../member/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../store/schema/origin.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { digestHint } from './advice.ts';
@@ -249,7 +250,8 @@ class Pass {
       sinks.schema?.(isRaised ? { ...finding, severity: 'lossy' } : finding);
     });
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
-    if (!bolt.isRootLost) this.#facts = factsOf(walk, state, { isCopy: level !== undefined });
+    if (!bolt.isRootLost)
+      this.#facts = factsOf(walk, state, { isCopy: level !== undefined, findings: this.#findings.kept });
     this.#origin = originOf(
       state,
       walk.history && Math.max(walk.history.revision, compactRevisionOf(walk.marks)),
@@ -319,17 +321,26 @@ function damagesTree(finding: Finding): boolean {
   return finding.severity !== 'note' && !['archive', 'meta', 'freelist'].includes(affectedBy(finding));
 }
 
-function factsOf(walk: DatabaseWalk, state: SchemaState, { isCopy }: { isCopy: boolean }): Facts {
+function factsOf(
+  walk: DatabaseWalk,
+  state: SchemaState,
+  { isCopy, findings }: { isCopy: boolean; findings: readonly Finding[] },
+): Facts {
   const { history, bolt } = walk;
+  const isCounted = (bucket: string): boolean =>
+    !walk.incomplete.has('schema') &&
+    !findings.some((one) => one.severity !== 'note' && one.where.bucket === bucket);
   const facts: Facts = {
     ...versionFacts(state, { isComplete: !walk.incomplete.has('schema') }),
     ...(isCopy ? {} : { pageSize: bolt.live.pageSize, txid: String(bolt.live.txid) }),
-    ...(!walk.incomplete.has('schema') && { members: state.members.length, leases: walk.leases.count }),
+    ...(isCounted('members') && { members: state.members.length }),
+    ...(isCounted('lease') && { leases: walk.leases.count }),
   };
-  if (walk.marks.finished !== undefined) facts.compactRevision = walk.marks.finished;
+  const compactRevision = compactRevisionOf(walk.marks);
+  if (compactRevision >= 0) facts.compactRevision = compactRevision;
   // Counts of a part of the records would look like those of a smaller database.
-  if (history && !walk.incomplete.has('content')) {
-    facts.revision = history.revision;
+  if (history && bolt.bucket('key') && !walk.incomplete.has('content')) {
+    facts.revision = Math.max(history.revision, compactRevision, EMPTY_STORE_REVISION);
     facts.keys = history.liveKeyCount;
     facts.records = history.recordCount;
     facts.tombstones = history.tombstoneCount;

@@ -113,7 +113,8 @@ async function readReceived(
 ): Promise<string | undefined> {
   const { checkReceived } = await import('./received-database.ts');
   const snapDir = join(input.memberDir!, 'snap');
-  bytes.find(({ what }) => what === receivedName(index))!.status = 'checked';
+  // The line of a received database bears the name of its file.
+  for (const line of bytes) if (line.what === receivedName(index)) line.status = 'checked';
   return checkReceived({ snapDir, index, wal, pacer });
 }
 

@@ -87,3 +87,10 @@ export function isBackup(path: string): boolean {
     throw error;
   }
 }
+
+/** Returns the member directory around a `snap/db`, if it has a WAL. That WAL can hold writes that the database lacks. */
+export function memberAround(path: string): string | undefined {
+  const memberDir = join(path, '..', '..');
+  const isDatabase = resolve(path) === resolve(memberDir, 'snap', 'db');
+  return isDatabase && isThere(join(memberDir, 'wal')) ? memberDir : undefined;
+}

@@ -27,6 +27,8 @@ import type { BackendView } from '../store/backend/backend.ts';
 import {
   assertHasRoot,
   assertUnchanged,
+  checkBucketsExist,
+  isEtcdDatabase,
   type Database,
   openDatabase,
   startDigest,
@@ -265,6 +267,8 @@ async function openState(
   context: Context,
 ): Promise<State> {
   assertHasRoot(database.source, damage.add);
+  const bolt = new BoltFile(database.source, { report: () => {} });
+  if (isEtcdDatabase(bolt)) checkBucketsExist(bolt, damage.add);
   const file = new LenientView(database.source, damage.add);
   const log = base && (await withLog(base, file, { path, damage }, context));
   const stored = log?.rows ?? file;

@@ -7,6 +7,7 @@ import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { readMetas } from '../format/bolt/meta.ts';
+import { BUCKETS } from './schema/buckets.ts';
 
 export interface Database<S extends Source = FileSource> extends Disposable {
   path: string;
@@ -103,4 +104,21 @@ export function assertHasRoot(source: Source, report: FindingSink): void {
   throw new CorruptError('bolt.bucket', `cannot read ${source.name}: its root page is damaged`, {
     where: { file: source.name },
   });
+}
+
+/** Reports the missing buckets. A server would create them again, and serve without their content. */
+export function checkBucketsExist(bolt: BoltFile, report: FindingSink): void {
+  for (const bucket of BUCKETS.filter((name) => !bolt.bucket(name))) {
+    report({
+      code: 'schema.bucket',
+      severity: bucket === 'key' || bucket === 'meta' ? 'fatal' : 'lossy',
+      where: { file: bolt.source.name, page: bolt.live.root, bucket },
+      message: `bucket ${bucket} is missing, which every server creates when it starts`,
+    });
+  }
+}
+
+/** Returns whether the file has most of etcd's buckets. The bbolt file of another program lacks them without damage. */
+export function isEtcdDatabase(bolt: BoltFile): boolean {
+  return BUCKETS.filter((name) => bolt.bucket(name)).length > BUCKETS.length / 2;
 }

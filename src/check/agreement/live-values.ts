@@ -23,6 +23,7 @@ import {
   type RequestOp,
 } from '../../format/proto/rpcpb.ts';
 import { Applier } from '../../store/apply/applier.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import { checkPermission } from '../../store/apply/permissions.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
@@ -35,7 +36,15 @@ import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
-import { damageBetween, differingPart, flatten, mustWrite, v3RequestOf, writeOf } from './writes.ts';
+import {
+  damageBetween,
+  differingPart,
+  fitsRecord,
+  flatten,
+  mustWrite,
+  v3RequestOf,
+  writeOf,
+} from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
 const RECORD_WORDS = 8;
@@ -187,7 +196,14 @@ class LiveValues {
     }
     const damage =
       part === 'value' && damageBetween(put.value, change.bytes.subarray(change.valueStart, change.valueEnd));
-    if (damage === 'zeros' || (damage === 'bit' && put.value.length >= UNIQUE_BYTES)) this.#set(ALTERED);
+    const { createRevision, modRevision } = this.#record;
+    const isFlipped =
+      damage === 'bit' &&
+      put.value.length >= UNIQUE_BYTES &&
+      fitsRecord({ put, op: write.op }, { lease: change.lease, createRevision, modRevision });
+    const hasLostLease =
+      part === 'lease' && change.lease !== 0n && !this.#subject.rows.get('lease', leaseKey(change.lease));
+    if (damage === 'zeros' || isFlipped || hasLostLease) this.#set(ALTERED);
     if (write.isCertain) this.#set(CONTRADICTED);
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)

@@ -6,11 +6,14 @@ import { compareBytes, compareRuns } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
-import type {
-  DeleteRangeRequest,
-  InternalRaftRequest,
-  PutRequest,
-  RequestOp,
+import {
+  type Compare,
+  COMPARE_RESULT,
+  COMPARE_TARGET,
+  type DeleteRangeRequest,
+  type InternalRaftRequest,
+  type PutRequest,
+  type RequestOp,
 } from '../../format/proto/rpcpb.ts';
 import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
@@ -201,4 +204,25 @@ export function damageBetween(written: Uint8Array, stored: Uint8Array): 'bit' | 
   const isZeroed =
     run.length >= ZEROED_BYTES_MIN && run.length < stored.length && run.every((byte) => byte === 0);
   return isZeroed ? 'zeros' : undefined;
+}
+
+/**
+ * Returns whether a put can have written a record, apart from its key and value: they have the same lease, no guard
+ * compares a value, and a guard on the mod revision fits the record. Any other put that resembles the record has probably failed.
+ */
+export function fitsRecord(
+  { put, op }: { put: PutRequest; op: RequestOp },
+  record: { lease: bigint; createRevision: number; modRevision: number },
+): boolean {
+  const { lease, createRevision, modRevision } = record;
+  const fits = ({ key, target, result, ...guard }: Compare): boolean => {
+    if (target === COMPARE_TARGET.value) return false;
+    if (result !== COMPARE_RESULT.equal || compareBytes(key, put.key) !== 0) return true;
+    if (target !== COMPARE_TARGET.mod) return true;
+    const seen = Number(guard.modRevision ?? 0n);
+    return seen === 0 ? createRevision === modRevision : createRevision <= seen && seen < modRevision;
+  };
+  const { compare = [], success = [] } = op.requestTxn ?? {};
+  const isOnSuccess = success.some(({ requestPut }) => requestPut === put);
+  return (put.ignoreLease || put.lease === lease) && (!isOnSuccess || compare.every(fits));
 }

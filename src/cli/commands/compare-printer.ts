@@ -165,7 +165,7 @@ function memberEntry(
     item('commit', commit, 'commit'),
     item('consistentIndex', applied?.index, 'applied'),
     item('revision', revision || undefined, 'revision'),
-    item('compactRevision', compactRevision, 'compacted'),
+    item('compactRevision', revision ? compactRevision : undefined, 'compacted'),
     item('hash', hash, 'hash'),
   ];
 }

@@ -15,7 +15,14 @@ import type { Page } from '../../format/bolt/page.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { hashLeaf } from '../../store/database-hash.ts';
-import { assertUnchanged, type Database, openDatabase, startDigest } from '../../store/database.ts';
+import {
+  assertUnchanged,
+  checkBucketsExist,
+  isEtcdDatabase,
+  type Database,
+  openDatabase,
+  startDigest,
+} from '../../store/database.ts';
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 
@@ -53,12 +60,14 @@ async function statusOf(input: OpenedInput): Promise<StatusReport> {
   const { path, context } = input;
   const errors: Finding[] = [];
   let errorCount = 0;
-  using database = openDatabase(input.database, (finding) => {
+  const add = (finding: Finding): void => {
     errorCount++;
     if (errors.length < SHOWN_ERRORS) errors.push(finding);
-  });
+  };
+  using database = openDatabase(input.database, add);
   using digest = startDigest(database);
   const report = await summarise(database, context);
+  if (errorCount === 0 && isEtcdDatabase(database.bolt)) checkBucketsExist(database.bolt, add);
   assertUnchanged(database);
   if (errorCount > 0) throw integrityError(database, errors, errorCount);
   checkSize(database, ({ message }) => context.log.warn({ path }, message));

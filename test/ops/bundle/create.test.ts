@@ -193,7 +193,7 @@ test('bundles a member without keys', async (t) => {
   await (await openAt(dataDir, { disk: hastyDisk() })).release();
   const output = join(folder, 'x.tar.gz');
   const { manifest } = await bundle(dataDir, output);
-  assert.deepEqual([manifest.revision, manifest.hashKv?.revision], [0, 1]);
+  assert.deepEqual([manifest.revision, manifest.hashKv?.revision], [1, 1]);
   const { verdict, findings } = await verifySnapshot(output, {}, hasty());
   assert.equal(verdict, 'GOOD', JSON.stringify(findings));
 });

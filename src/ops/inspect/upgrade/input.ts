@@ -13,7 +13,13 @@ import type { MemberState } from '../../../member/member-state.ts';
 import { type InputPaths } from '../../../member/paths.ts';
 import { readBeside } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
-import { assertHasRoot, changedWhileRead, hasChanged, openDatabase } from '../../../store/database.ts';
+import {
+  assertHasRoot,
+  changedWhileRead,
+  checkBucketsExist,
+  hasChanged,
+  openDatabase,
+} from '../../../store/database.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 
 export interface UpgradeInput {
@@ -59,6 +65,7 @@ async function readOnce(
   using database = openDatabase(input.database, report);
   try {
     assertHasRoot(database.source, () => {});
+    checkBucketsExist(database.bolt, report);
     const schema = schemaOfBolt(database.bolt, report);
     if (hasChanged(database)) return CHANGED;
     const member = await readMemberState(input, schema, isRunning, context);
