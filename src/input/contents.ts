@@ -98,12 +98,12 @@ export class Contents {
     return isOfMember ? [...this.#found.keys()][0]! : only;
   }
 
-  /** Returns a path that selects a choice. The archive's root has none, unless it holds a `member` directory. */
+  /** Returns a path that selects only this choice. A directory around another choice needs its `member` directory. */
   selectorOf(choice: string): string | undefined {
-    if (choice !== '.') return choice;
-    return [...this.#names].some((name) => name.startsWith(`${MEMBER_DIRECTORY}/`))
-      ? MEMBER_DIRECTORY
-      : undefined;
+    const prefix = choice === '.' ? '' : `${choice}/`;
+    if (!this.choices.some((other) => other !== choice && other.startsWith(prefix))) return choice;
+    const memberDir = prefix + MEMBER_DIRECTORY;
+    return [...this.#names].some((name) => name.startsWith(`${memberDir}/`)) ? memberDir : undefined;
   }
 
   /** Whether any file is named like a certificate or a private key. */

@@ -181,7 +181,7 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
     const selectors = choices.flatMap((choice) => contents.selectorOf(choice) ?? []);
     const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(join(address, name)));
     const rest = selectors.length - names.length;
-    const other = selectors.length < choices.length ? '; for the files at its root, unpack the archive' : '';
+    const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';
     throw new UsageError(
       'kind.several',
       `${path} holds ${choices.length} databases: say which one is meant`,
