@@ -4,3 +4,8 @@
 export function closing<T extends { close(): void }>(resource: T): T & Disposable {
   return Object.assign(resource, { [Symbol.dispose]: () => resource.close() });
 }
+
+/** Returns a list that disposes of its items when it is disposed of. */
+export function disposableList<T extends Disposable>(...items: T[]): T[] & Disposable {
+  return Object.assign(items, { [Symbol.dispose]: () => items.forEach((item) => item[Symbol.dispose]()) });
+}

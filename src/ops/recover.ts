@@ -2,8 +2,9 @@
 import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
-import { commitAllNew, discard, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
+import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
 import { type BackupList, listBackups } from '../input/backup-list.ts';
@@ -52,33 +53,29 @@ export async function recover(
       'usage',
       `the backup and the list of losses cannot both be written to ${options.lost}`,
     );
-  const inputs: OpenedInput[] = [];
+  using inputs = disposableList<OpenedInput>();
   const unreadable = new Map<string, ToolError>();
-  try {
-    const lists = paths.map(backupsIn);
-    for (const path of new Set(lists.flatMap((list) => list.paths))) {
-      try {
-        inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
-      } catch (error) {
-        const isListed = error instanceof ToolError && error.code === 'io.not-found' && !paths.includes(path);
-        if (!isListed && !isUnreadable(error)) throw error;
-        unreadable.set(path, error);
-      }
+  const lists = paths.map(backupsIn);
+  for (const path of new Set(lists.flatMap((list) => list.paths))) {
+    try {
+      inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
+    } catch (error) {
+      const isListed = error instanceof ToolError && error.code === 'io.not-found' && !paths.includes(path);
+      if (!isListed && !isUnreadable(error)) throw error;
+      unreadable.set(path, error);
     }
-    if (inputs.length === 0) throw [...unreadable.values()][0]!;
-    const skipped = lists
-      .flatMap((list) => list.skipped)
-      .map(({ path, reason }) => `${path} is skipped: ${reason}`);
-    const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
-    if (options.walDir !== undefined && inputs.every((input) => input.isFile))
-      inputs.push(await openDamagedInput(options.walDir, {}, context));
-    return await inputs.reduce(
-      (work, input) => input.withDisplayPaths(work),
-      recoverOpened(inputs, { ...options, unreadable: reasons, skipped }, context),
-    );
-  } finally {
-    for (const input of inputs) input[Symbol.dispose]();
   }
+  if (inputs.length === 0) throw [...unreadable.values()][0]!;
+  const skipped = lists
+    .flatMap((list) => list.skipped)
+    .map(({ path, reason }) => `${path} is skipped: ${reason}`);
+  const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
+  if (options.walDir !== undefined && inputs.every((input) => input.isFile))
+    inputs.push(await openDamagedInput(options.walDir, {}, context));
+  return await inputs.reduce(
+    (work, input) => input.withDisplayPaths(work),
+    recoverOpened(inputs, { ...options, unreadable: reasons, skipped }, context),
+  );
 }
 
 /** Returns the files in a folder of backups, and any other path as it is. */
@@ -116,22 +113,18 @@ export async function recoverOpened(
   using recovery = await openRecovery(inputs, options, context);
   const { report } = recovery;
   accept(report);
-  const staged: StagedFile[] = [];
+  using staged = stagedList<StagedFile>();
   const stage = (path: string): StagedFile =>
     staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
-  try {
-    if (options.output !== undefined) {
-      const { sizeBytes, sha256 } = await recovery.write(stage(options.output), 'recover');
-      report.backup = { path: options.output, sizeBytes, sha256 };
-    }
-    const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), report.losses);
-    if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
-    recovery.assertUnchanged();
-    // The backup is committed last, so it never exists without its list of losses.
-    commitAllNew(staged.toReversed());
-  } finally {
-    discard(staged);
+  if (options.output !== undefined) {
+    const { sizeBytes, sha256 } = await recovery.write(stage(options.output), 'recover');
+    report.backup = { path: options.output, sizeBytes, sha256 };
   }
+  const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), report.losses);
+  if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
+  recovery.assertUnchanged();
+  // The backup is committed last, so it never exists without its list of losses.
+  commitAllNew(staged.toReversed());
   return { ...report, tookMs: performance.now() - began };
 }
 

@@ -1,4 +1,5 @@
 /** LevelDB as the source or the target of a rewrite. */
+import { closing } from '../bytes/closing.ts';
 import { type Disk, realDisk } from '../bytes/disk/disk.ts';
 import { crc32c } from '../bytes/hash/crc32c.ts';
 import { latin1, showBytes } from '../bytes/memory/order.ts';
@@ -87,13 +88,9 @@ const NULL_WRITER: RowWriter = { beginBucket() {}, add() {}, addPair() {}, endBu
 
 /** Throws unless the LevelDB at `path` has the hash and record count that were written. */
 export async function verifyWrittenLevel(path: string, written: CopiedRows, pacer: Pacer): Promise<void> {
-  const view = LevelView.open(path);
-  try {
-    const read = await copyLevelRows(view.directory, NULL_WRITER, { pacer });
-    if (read.hash === written.hash && read.recordCount === written.recordCount) return;
-  } finally {
-    view.close();
-  }
+  using view = closing(LevelView.open(path));
+  const read = await copyLevelRows(view.directory, NULL_WRITER, { pacer });
+  if (read.hash === written.hash && read.recordCount === written.recordCount) return;
   throw readBackMismatch(path);
 }
 

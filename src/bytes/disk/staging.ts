@@ -142,9 +142,9 @@ export function commitAllNew(staged: readonly StagedFile[]): void {
   }
 }
 
-/** Removes the targets that were not committed, and releases their locks. */
-export function discard(staged: readonly Staged[]): void {
-  for (const target of staged) target.discard();
+/** Returns a list whose disposal removes the targets that were not committed, and releases their locks. */
+export function stagedList<T extends Staged>(...targets: T[]): T[] & Disposable {
+  return Object.assign(targets, { [Symbol.dispose]: () => targets.forEach((target) => target.discard()) });
 }
 
 export type { StagedDirectory, StagedFile };

@@ -24,7 +24,7 @@ export const defrag = defineCommand({
   name: 'defrag',
   summary: 'Rewrite a database without its free space',
   detail:
-    'Checks the data while copying it, and verifies the result before it replaces the old file. Needs as much free disk space as the result; --dry-run prints that size.',
+    'Checks the data while copying it, and verifies the result before it replaces the old file. Needs as much free disk space as the result; --dry-run prints that size. Checks the pages and the history while it copies; only verify checks the WAL and the other buckets.',
   operands: { usage: '[file]', min: 0, max: 1, upstream: 'ignore' },
   flags: FLAGS,
   examples: [

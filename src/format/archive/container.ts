@@ -28,16 +28,13 @@ export function containerOfStart(start: Uint8Array): Container | undefined {
  * thrown, because ignoring a transient error would cause an archive to be mistaken for a damaged database.
  */
 export function containerOf(path: string): Container | undefined {
-  let source: FileSource | undefined;
   try {
-    source = new FileSource(path);
+    using source = new FileSource(path);
     const start = new Uint8Array(Math.min(START_SIZE, source.size));
     source.readInto(0, start);
     return containerOfStart(start);
   } catch (error) {
     if (error instanceof ToolError && !DISK_FAILURES.has(error.code)) return undefined;
     throw error;
-  } finally {
-    source?.close();
   }
 }

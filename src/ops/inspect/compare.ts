@@ -1,4 +1,5 @@
 /** `compare`: checks the members of a cluster for damage and divergence, and recommends the member to keep. */
+import { disposableList } from '../../bytes/closing.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
@@ -42,14 +43,12 @@ export interface MemberDivergence {
 /** Compares data directories, databases and backups. Throws if an input is missing or changes while it is read. */
 export async function compareMembers(paths: readonly string[], context: Context): Promise<CompareReport> {
   // All inputs stay open, because each is read more than once.
-  const inputs: OpenedInput[] = [];
+  using inputs = disposableList<OpenedInput>();
   try {
     for (const path of paths) inputs.push(await openInput(path, {}, context));
     return await compareOpened(inputs, context);
   } catch (error) {
     throw inputs.reduce((shown, input) => input.withDisplayPaths(shown), error);
-  } finally {
-    for (const input of inputs) input[Symbol.dispose]();
   }
 }
 

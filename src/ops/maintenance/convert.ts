@@ -5,7 +5,7 @@
 import { basename, join } from 'node:path';
 import { closing } from '../../bytes/closing.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
-import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
+import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
@@ -124,15 +124,12 @@ async function convertFile(
 ): Promise<Result> {
   assertAbsent(output);
   const { staged, target } = ENGINES[to].stageTarget(context.disk, output, ownerOf(output));
-  try {
-    const result = await convertDatabase(input, { path: staged.temporary, target }, pacer);
-    pacer.check();
-    assertAbsent(output);
-    staged.commit();
-    return result;
-  } finally {
-    staged.discard();
-  }
+  using _ = stagedList(staged);
+  const result = await convertDatabase(input, { path: staged.temporary, target }, pacer);
+  pacer.check();
+  assertAbsent(output);
+  staged.commit();
+  return result;
 }
 
 async function convertMember(
@@ -150,27 +147,23 @@ async function convertMember(
   assertNothingReceived(member);
   const around = { memberDir: member.memberPath, walDir: member.walPath };
   const fingerprint = fingerprintOf(around);
-  const staged: StagedDirectory[] = [];
-  try {
-    const owner = inheritedOwner(input.isUnpacked ? undefined : member.memberPath, options.output);
-    const disk = ownedDisk(context.disk, owner);
-    const memberDir = join(options.output, MEMBER_DIRECTORY);
-    // Commit the WAL before the database, because a directory that has a database looks complete.
-    const walDir = stageWithin(context.disk, staged, join(memberDir, WAL_DIRECTORY), owner);
-    const snapDir = stageWithin(context.disk, staged, join(memberDir, SNAP_DIRECTORY), owner);
-    for (const { path, kind } of files)
-      await copyFile(disk, path, join(kind === 'segment' ? walDir : snapDir, basename(path)), pacer);
-    const path = join(snapDir, DATABASE_NAME);
-    const result = await ENGINES[options.to].create(disk, path, (target) =>
-      convertDatabase(input, { path, target }, pacer),
-    );
-    if (fingerprintOf(around) !== fingerprint) throw changedWhileRead({ source: { name: options.path } });
-    pacer.check();
-    await commit(staged);
-    return result;
-  } finally {
-    discard(staged);
-  }
+  using staged = stagedList<StagedDirectory>();
+  const owner = inheritedOwner(input.isUnpacked ? undefined : member.memberPath, options.output);
+  const disk = ownedDisk(context.disk, owner);
+  const memberDir = join(options.output, MEMBER_DIRECTORY);
+  // Commit the WAL before the database, because a directory that has a database looks complete.
+  const walDir = stageWithin(context.disk, staged, join(memberDir, WAL_DIRECTORY), owner);
+  const snapDir = stageWithin(context.disk, staged, join(memberDir, SNAP_DIRECTORY), owner);
+  for (const { path, kind } of files)
+    await copyFile(disk, path, join(kind === 'segment' ? walDir : snapDir, basename(path)), pacer);
+  const path = join(snapDir, DATABASE_NAME);
+  const result = await ENGINES[options.to].create(disk, path, (target) =>
+    convertDatabase(input, { path, target }, pacer),
+  );
+  if (fingerprintOf(around) !== fingerprint) throw changedWhileRead({ source: { name: options.path } });
+  pacer.check();
+  await commit(staged);
+  return result;
 }
 
 /** Returns the error for a missing WAL. etcd would treat such a member as a new one. */

@@ -7,7 +7,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Source } from '../../bytes/disk/source.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, recoverCommand, restoreCommand } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
@@ -44,6 +43,7 @@ import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
+import { assertSchema } from '../snapshot/restore/source.ts';
 import { writeBackup } from '../write-backup.ts';
 import { type EditChanges, makeChanges } from './edit/changes.ts';
 import { checkedSource } from './rewrite/checked-copy.ts';
@@ -161,12 +161,11 @@ export function editOutputOf(
 ): OutputFile | undefined {
   if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir ?? path] }, context);
   if (isDryRun) return undefined;
-  if (isLocalDirectory(path)) throw inPlaceError(path, walDir);
+  if (isLocalDirectory(path)) throw inPlaceError(path);
   throw new UsageError('usage.arguments', 'edit needs --output, or --dry-run');
 }
 
-function inPlaceError(dataDir: string, walDir: string | undefined): RefusedError {
-  const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
+function inPlaceError(dataDir: string): RefusedError {
   const steps = [
     {
       text: 'stop etcd on all members, copy their data directories to one host, and find the newest',
@@ -174,9 +173,9 @@ function inPlaceError(dataDir: string, walDir: string | undefined): RefusedError
     },
     {
       text: 'edit the newest, with the changes of this command',
-      command: `etcdkit edit ${pathArgument(dataDir)}${wal} -o edited.db CHANGES`,
+      command: 'etcdkit edit NEWEST -o edited.db CHANGES',
     },
-    { text: 'restore all members from the result', command: restoreCommand('edited.db', [dataDir]) },
+    { text: 'restore all members from the result', command: restoreCommand('edited.db', ['NEWEST']) },
   ];
   return new RefusedError(
     'edit.in-place',
@@ -189,6 +188,7 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
   const database = openDatabase(files.database);
   try {
     checkSize(database, throwDamage);
+    await assertSchema(database, pacer);
     await rewrite(checkedSource(database), undefined, BOLT_DRY_RUN, pacer);
   } catch (error) {
     database.close();

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isLockedByOther, type Lock } from '../../bytes/disk/lock.ts';
 import { identityOf } from '../../bytes/disk/open-file-holders.ts';
-import { commit, discard, type StagedFile } from '../../bytes/disk/staging.ts';
+import { commit, stagedList, type StagedFile } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { checkAgreement, throwDamage } from '../../check/agreement.ts';
@@ -21,7 +21,9 @@ import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type MigrationPaths, readMember } from '../../member/reader.ts';
 import { readDatabaseSchema } from '../../member/schema-reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';
+import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
+import { checkBucketsExist, openDatabase } from '../../store/database.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
@@ -92,6 +94,7 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   using _lock = await lockMember(paths, options, context);
   const schema = readDatabaseSchema(paths.database);
   const from = detectSchema(schema, paths.database);
+  assertBucketsExist(paths.database);
   const isUpToDate = compareMinor(from, options.target) === 0;
   if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
   const report: MigrateReport = {
@@ -111,6 +114,12 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
     report.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
   else await migrateMember({ paths, from, report, pacer }, options, context);
   return { ...report, tookMs: performance.now() - began };
+}
+
+function assertBucketsExist(path: string): void {
+  if (engineAt(path) === 'level') return;
+  using database = openDatabase(path);
+  checkBucketsExist(database.bolt, throwDamage);
 }
 
 interface Job {
@@ -204,27 +213,23 @@ async function write(
   const { paths, pacer } = job;
   const { fix, edits } = plan;
   const { target, noLock, timeoutMs } = options;
-  const staged: StagedFile[] = [];
+  using staged = stagedList<StagedFile>();
   const old = identityOf(paths.database);
-  try {
-    if (fix) staged.push(stageSnap(disk, paths, fix, target));
-    if (fix && (fix.needsRecord || fix.commit !== undefined))
-      staged.push(await stageSegment(disk, log, fix, target, pacer));
-    if (edits.size > 0) {
-      const lock = { timeoutMs, signal: context.signal, noLock };
-      staged.push(await engineOf(paths.database).stageEdited(disk, paths.database, { edits, pacer, lock }));
-    }
-    pacer.check();
-    await commit(staged, {
-      log: context.log,
-      async verify() {
-        assertNoWriter(paths.database, edits.size > 0 ? old : undefined);
-        await verifyMigrated(plan, job, options);
-      },
-    });
-  } finally {
-    discard(staged);
+  if (fix) staged.push(stageSnap(disk, paths, fix, target));
+  if (fix && (fix.needsRecord || fix.commit !== undefined))
+    staged.push(await stageSegment(disk, log, fix, target, pacer));
+  if (edits.size > 0) {
+    const lock = { timeoutMs, signal: context.signal, noLock };
+    staged.push(await engineOf(paths.database).stageEdited(disk, paths.database, { edits, pacer, lock }));
   }
+  pacer.check();
+  await commit(staged, {
+    log: context.log,
+    async verify() {
+      assertNoWriter(paths.database, edits.size > 0 ? old : undefined);
+      await verifyMigrated(plan, job, options);
+    },
+  });
 }
 
 /** Reads the member again, and throws if the version is wrong or there is an unexpected obstacle. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { isDirectory } from '../../bytes/disk/directory.ts';
 import type { Disk, Owner } from '../../bytes/disk/disk.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
-import { commit, discard, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
+import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, withVerify } from '../../check/advice.ts';
 import { withFileCause } from '../../check/file-cause.ts';
@@ -17,6 +17,7 @@ import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { describePeers } from '../../member/membership.ts';
+import { memberAround } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
@@ -131,11 +132,17 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   for (const output of input.level ? [dataDir, walDir] : []) assertOutside(output, input.name);
   try {
     // A LevelDB has no SHA-256, but the checksum of each row has been verified.
-    return await restoreBackup(
+    const report = await restoreBackup(
       { path },
       input.level ? { ...options, isHashCheckSkipped: true } : options,
       context,
     );
+    const memberDir = memberAround(path);
+    if (memberDir !== undefined)
+      report.warnings.push(
+        `the result lacks the writes that only the WAL holds; restore ${memberDir} to include them`,
+      );
+    return report;
   } catch (error) {
     const cause = await withFileCause(error, input, new Pacer({ signal: context.signal }));
     if (!isLenient || !isInputDamage(error, path)) throw cause;
@@ -261,31 +268,27 @@ interface Place extends Local {
 
 async function build(plan: Plan, options: RestoreOptions, context: Context): Promise<DatabaseResult> {
   const { locals, job, digest, pacer } = plan;
-  const staged: StagedDirectory[] = [];
-  try {
-    const places = locals.map((local) =>
-      stageMember(local, staged, { disk: context.disk, owner: options.owner }),
-    );
-    const [first, ...others] = places as [Place, ...Place[]];
-    const result = await writeDatabase(first.disk, first.database, job);
-    await digest.assertGood(context.signal);
-    logChanges(plan, context);
-    assertSpace(spaceNeeds(others, result.sizeBytes));
-    for (const { disk, database } of others) await copyFile(disk, first.database, database, pacer);
-    for (const { disk, member, snapDir, walDir } of places) {
-      writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
-    }
-    digest.assertUnchanged();
-    pacer.check();
-    // etcd also writes to the directories themselves, so existing ones need the owner too.
-    if (options.owner)
-      for (const path of places.flatMap(({ target }) => [target.dataDir, walDirOf(target)]))
-        if (isDirectory(path)) context.disk.setOwner(path, options.owner);
-    await commit(staged);
-    return result;
-  } finally {
-    discard(staged);
+  using staged = stagedList<StagedDirectory>();
+  const places = locals.map((local) =>
+    stageMember(local, staged, { disk: context.disk, owner: options.owner }),
+  );
+  const [first, ...others] = places as [Place, ...Place[]];
+  const result = await writeDatabase(first.disk, first.database, job);
+  await digest.assertGood(context.signal);
+  logChanges(plan, context);
+  assertSpace(spaceNeeds(others, result.sizeBytes));
+  for (const { disk, database } of others) await copyFile(disk, first.database, database, pacer);
+  for (const { disk, member, snapDir, walDir } of places) {
+    writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
   }
+  digest.assertUnchanged();
+  pacer.check();
+  // etcd also writes to the directories themselves, so existing ones need the owner too.
+  if (options.owner)
+    for (const path of places.flatMap(({ target }) => [target.dataDir, walDirOf(target)]))
+      if (isDirectory(path)) context.disk.setOwner(path, options.owner);
+  await commit(staged);
+  return result;
 }
 
 /** Stages the directories of a member. The WAL comes first, because a directory with a database looks complete. */

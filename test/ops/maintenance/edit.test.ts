@@ -24,6 +24,7 @@ import { editDatabase, type EditReport } from '../../../src/ops/maintenance/edit
 import type { EditChanges } from '../../../src/ops/maintenance/edit/changes.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { unpackSparsely } from '../../check/directories.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
@@ -31,7 +32,7 @@ import { fixture, restoredMemberDir, RESTORED, unpacked, VERSIONS } from '../../
 import { appendTo, copyFixture, copyMember, editRows, treeOf } from '../../support/member-copy.ts';
 import { versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
-import { SimulatedMember } from '../../support/simulated-member.ts';
+import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
@@ -225,6 +226,24 @@ describe('edit of a data directory', () => {
     assert.deepEqual([report.appliedIndex, report.revision], [4, revision + 1]);
   });
 
+  test('refuses to guess which of two permissions of a key a grant replaces in a large role', async (t) => {
+    const grant = (key: string, rangeEnd = ''): Request => ({
+      authRoleGrantPermission: {
+        name: 'r',
+        perm: { key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) },
+      },
+    });
+    const member = await SimulatedMember.start(t);
+    member.apply(put('a'), { authRoleAdd: { name: 'r' } }, grant('app'), grant('app', 'apq'));
+    member.apply(...Array.from({ length: 10 }, (_, i) => grant(`z${i}`)));
+    const database = await member.commit();
+    member.apply(grant('app'), grant('a1'));
+    await edit({ file: await member.directory({ database }) }, { compact: 'latest' });
+    member.apply(grant('app'));
+    const file = await member.directory({ database });
+    await assert.rejects(edit({ file }, { compact: 'latest' }), { code: 'recover.loss' });
+  });
+
   test('refuses to drop a transaction that an earlier patch release has applied', async (t) => {
     const member = await SimulatedMember.start(t);
     member.apply(put('a'), {
@@ -235,7 +254,7 @@ describe('edit of a data directory', () => {
     const file = await member.directory({ database });
     await assert.rejects(edit({ file }, { disarm: true }), { code: 'recover.loss' });
     const options = { changes: { disarm: true }, isDryRun: true, acceptsLoss: true };
-    assert.match((await editDatabase(file, options, plainContext())).notes.join(), /earlier patch releases/);
+    assert.match((await editDatabase(file, options, plainContext())).notes.join(), /depends on the release/);
     assert.equal((await recover([file], {}, plainContext())).verdict, 'PARTIAL');
   });
 
@@ -285,4 +304,27 @@ describe('edit of a data directory', () => {
     await assert.rejects(edit({ file }, SHRINK), { code: 'lock.held' }).finally(() => lock.release());
     assert.deepEqual(treeOf(file), tree);
   });
+});
+
+test('rejects a database whose other meta page is damaged, because its last commit may be lost', async (t) => {
+  const file = join(scratch(t), 'db');
+  writeFileSync(file, readFileSync(BACKUP).subarray(0, -32).fill(0, 0, 4096));
+  await assert.rejects(edit({ file }, SHRINK), CorruptError);
+  const target = { dataDir: join(scratch(t), 'data') };
+  await assert.rejects(
+    restoreSnapshot(file, { target, isHashCheckSkipped: true }, plainContext()),
+    CorruptError,
+  );
+});
+
+test('refuses to apply the WAL of a version whose rules are unknown', async () => {
+  const file = unpackSparsely('datadir/auth-3.2.tar.gz');
+  await assert.rejects(edit({ file }, { compact: 'latest' }), { code: 'recover.loss' });
+});
+
+test('rejects a database that has lost a bucket, which the result would hide', async (t) => {
+  const file = join(scratch(t), 'db');
+  const content = readFileSync(BACKUP).subarray(0, -32).toString('latin1');
+  writeFileSync(file, content.replaceAll('authUsers', 'authUsert'), 'latin1');
+  await assert.rejects(edit({ file }, SHRINK), { code: 'schema.bucket' });
 });

@@ -31,8 +31,7 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   // A fix for 3.6 corrects the member rows for later versions too.
   const versions: Version[] = kind === 'membership' ? [to, '3.6'] : [to];
   const fixed = versions.find((version) => situation.canFix(version));
-  if (isMigratable && fixed === undefined)
-    ways.push(rebuildSteps({ dataDir: dirname(input.memberDir), walDir: situation.walDir, version: to }));
+  if (isMigratable && fixed === undefined) ways.push(rebuildSteps(to));
   else if (isMigratable)
     ways.push(
       `when it is stopped: ${migrateCommand({ ...situation, to: fixed! })}${kind === 'v2-content' ? ' --force, which discards the v2 data' : ''}`,

@@ -1,6 +1,6 @@
 /** `defrag` of a LevelDB: rewrites it into one level, without deleted and overwritten rows. */
 import { ownerOf } from '../../../bytes/disk/ownership.ts';
-import { commit, stageDirectory } from '../../../bytes/disk/staging.ts';
+import { commit, stageDirectory, stagedList } from '../../../bytes/disk/staging.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Context } from '../../../input/context.ts';
 import { LevelView } from '../../../store/backend/level-files.ts';
@@ -69,15 +69,12 @@ async function toNew(
 
 async function inPlace(path: string, pacer: Pacer, { disk, log }: Context): Promise<Defragmented> {
   const { current, written, sizeBeforeBytes } = await rebuildLevel(disk, path, { pacer });
+  using _ = stagedList(current);
   const verify = async (): Promise<void> => {
     assertNoWriter(path, undefined);
     await verifyWrittenLevel(path, written, pacer);
   };
-  try {
-    pacer.check();
-    await commit([current], { log, verify });
-  } finally {
-    current.discard();
-  }
+  pacer.check();
+  await commit([current], { log, verify });
   return resultOf(sizeBeforeBytes, written);
 }

@@ -71,13 +71,9 @@ export function stageSnap(
   try {
     staged.write(bytes, 0);
     staged.seal();
-    const copy = openFile(staged.temporary);
-    try {
-      if (compareBytes(readAt(copy, 0, copy.size), bytes) !== 0)
-        throw readBackMismatch(copy.name, 'migrate.failed');
-    } finally {
-      copy.close();
-    }
+    using copy = openFile(staged.temporary);
+    if (compareBytes(readAt(copy, 0, copy.size), bytes) !== 0)
+      throw readBackMismatch(copy.name, 'migrate.failed');
     return staged;
   } catch (error) {
     staged.discard();

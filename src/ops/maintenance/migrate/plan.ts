@@ -111,7 +111,7 @@ function assertNoDivergence(changes: readonly string[], options: PlanOptions): v
 
 function clusterHint({ dataDir, walDir, from, target }: PlanOptions): string {
   const version = formatMinor(target);
-  if (compareMinor(target, from) <= 0) return rebuildSteps({ dataDir, walDir, version });
+  if (compareMinor(target, from) <= 0) return rebuildSteps(version);
   const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
   return `upgrade without migrate, because etcd raises the storage version itself:\n  etcdkit upgrade check ${pathArgument(dataDir)}${wal} --to ${version}`;
 }

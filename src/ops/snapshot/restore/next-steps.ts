@@ -97,16 +97,20 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     if (others.length > 0)
       steps.push({ text: `restore the same input on the hosts of ${others.join(', ')}`, commands: [] });
   }
-  steps.push({
-    text: 'if the service has a --wal-dir, move that directory away and member/wal in its place',
-    commands: [],
-  });
+  const walText = locals.some(hasSeparateWal)
+    ? 'the service needs this --wal-dir, or move its WAL directory away and this one in its place'
+    : 'if the service has a --wal-dir, move that directory away and member/wal in its place';
+  steps.push({ text: walText, commands: [] });
   const commands = locals.map((member) => startCommand(member, restored));
   const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
   return [
     ...steps,
     { text: `start the service${everywhere}; without a service, start etcd${tls}`, commands },
   ];
+}
+
+function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean {
+  return resolve(walDir) !== resolve(dataDir, 'member', 'wal');
 }
 
 function startCommand(member: RestoredMember, restored: Restored): string {
@@ -126,7 +130,7 @@ function startCommand(member: RestoredMember, restored: Restored): string {
   const flags = {
     name,
     'data-dir': isForOtherHosts(restored) ? USUAL_DATA_DIR : resolve(dataDir),
-    ...(resolve(walDir) === resolve(dataDir, 'member', 'wal') ? {} : { 'wal-dir': resolve(walDir) }),
+    ...(hasSeparateWal(member) && { 'wal-dir': resolve(walDir) }),
     'initial-cluster': members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)).join(','),
     'initial-cluster-token': token,
     // If the WAL is not at this path, etcd then exits instead of starting a new cluster.

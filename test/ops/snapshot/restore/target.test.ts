@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { realDisk } from '../../../../src/bytes/disk/disk.ts';
-import { commit, discard, type StagedDirectory, stageWithin } from '../../../../src/bytes/disk/staging.ts';
+import { commit, type StagedDirectory, stageWithin } from '../../../../src/bytes/disk/staging.ts';
 import { verify } from '../../../../src/check/verify.ts';
 import { RefusedError, UsageError } from '../../../../src/errors.ts';
 import { plainContext } from '../../../../src/input/context.ts';
@@ -188,7 +188,7 @@ test('rolls back earlier renames when one fails', async (t) => {
   for (const name of ['one', 'two']) stageWithin(failing, staged, join(dir, name, 'inner'), undefined);
   await assert.rejects(commit(staged), /two/);
   assert.equal(readdirSync(dir).filter((name) => !name.startsWith('.')).length, 0);
-  discard(staged);
+  for (const target of staged) target.discard();
   assert.deepEqual(readdirSync(dir), []);
 });
 
