@@ -9,6 +9,7 @@ import { prefixOf } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
+import { requestOf } from '../format/proto/request.ts';
 import type { WalSnapshot } from '../format/proto/walpb.ts';
 import { quickEntry } from '../format/wal/entry.ts';
 import { RECORD_TYPE } from '../format/wal/layout.ts';
@@ -87,6 +88,8 @@ export class EffectiveWal {
   hasNormalEntry = false;
   /** Whether the member was created by a restore, or damage hides whether it was. */
   isRestored = false;
+  /** The entries that follow damage. Their CRC continues that of a lost record, so it cannot be checked. */
+  readonly unverifiedIndexes: number[] = [];
   /** Whether damage was found after the last entry so far. */
   isEndDamaged = false;
   #runs: Run[] = [];
@@ -225,8 +228,12 @@ export class EffectiveWal {
   #add(event: WalEvent): void {
     if (this.#isSalvage) this.#noteSearch(event.at);
     // Terms and indexes start at 1. A zero comes from a record whose type is damaged.
-    if (event.kind === 'entry' && event.term > 0 && event.index > 0) this.#addEntry(event);
-    else if (event.kind === 'state' && event.state.term > 0) this.#addState(event.state);
+    if (event.kind === 'entry' && event.term > 0 && event.index > 0) {
+      // This throws for an entry that does not decode, which no checksum has rejected.
+      if (!event.isVerified && event.type === ENTRY_TYPE.normal) requestOf(event.data, event.at);
+      this.#addEntry(event);
+      if (!event.isVerified) this.unverifiedIndexes.push(event.index);
+    } else if (event.kind === 'state' && event.state.term > 0) this.#addState(event.state);
     else if (event.kind === 'snapshot') this.#addSnapshot(event.snapshot);
     if (this.#pendingSnapshot && this.#pendingSnapshot.index <= this.commit) this.#acceptSnapshot();
     if (this.#conflict && this.#hasVotedForItself(this.#conflict.term))

@@ -1,14 +1,9 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
-import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
+import { latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
-import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
-import type { BackendView } from '../store/backend/backend.ts';
-import { Overlay } from '../store/backend/overlay.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
-import { MvccStore } from '../store/mvcc/store.ts';
 import type { ReadableInputs } from './bases.ts';
 import {
   type AffectedKey,
@@ -18,6 +13,7 @@ import {
   type SourceCount,
   type Uncertainty,
 } from '../state/losses.ts';
+import { findDisputedKeys } from '../state/comparison.ts';
 import { countRevisions } from '../state/ranges.ts';
 import { readRecord } from './pages/found-record.ts';
 import { addedRecords, type Replayed } from './replay-to.ts';
@@ -79,6 +75,8 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
     losses,
     *affectedKeys(guessedIndex = Infinity) {
       if (salvaged) yield* uncertainKeys(salvaged, databases);
+      const unrebuilt = (salvaged?.unapplied ?? []).map(({ after, upTo }) => wal.entriesIn(after, upTo));
+      yield* distinct(...unrebuilt.map((entries) => namedKeys(entries, 'not-applied')));
       yield* disputed;
       if (rival)
         yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'conflict'));
@@ -179,25 +177,4 @@ async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): P
   for (const { value } of addedRecords(result))
     if (value.length > 0) sourceOf({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
   return sources;
-}
-
-/** Returns the keys of which a state that was not used has another record. */
-export async function findDisputedKeys(
-  rows: BackendView,
-  rivals: readonly BackendView[],
-  pacer: Pacer,
-): Promise<AffectedKey[]> {
-  if (rivals.length === 0) return [];
-  const all = { key: new Uint8Array(), end: new Uint8Array() };
-  const own = await MvccStore.open(new Overlay(rows), pacer);
-  const keys: AffectedKey[] = [];
-  for (const rival of rivals) {
-    const other = await MvccStore.open(new Overlay(rival), pacer).catch(ignoreDamage);
-    for (const head of other?.heads(all) ?? []) {
-      const key = fromLatin1(head.key);
-      if (own.heads({ key, end: undefined })[0]?.modRevision !== head.modRevision)
-        keys.push({ key, doubt: 'conflict' });
-    }
-  }
-  return keys;
 }

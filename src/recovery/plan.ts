@@ -3,10 +3,11 @@
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
+import { CorruptError, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
+import { findDisputedKeys } from '../state/comparison.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -25,7 +26,7 @@ import {
 import type { InputDatabase } from './inputs/database.ts';
 import { byOrigin, type RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
-import { type Attempt, findDisputedKeys, type LossReport, reportLosses } from './loss-report.ts';
+import { type Attempt, type LossReport, reportLosses } from './loss-report.ts';
 import { byRecency } from './pages/tree.ts';
 import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
 import { replayBehindGap } from './salvage/behind-gap.ts';
@@ -71,16 +72,15 @@ export async function planRecovery(
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
-  const [recovered] = derived.filter(({ origin }) => !isEdited(origin)).sort(byOrigin);
+  const [earlier] = derived.filter(({ origin }) => !isEdited(origin)).sort(byOrigin);
   const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
       const isEmpty =
         error instanceof ToolError && ['recover.nothing', 'mvcc.compacted'].includes(error.code);
-      if (derived.length > 0 && isEmpty) return undefined;
+      if (earlier && isEmpty) return undefined;
       throw error;
     },
   );
-  const earlier = recovered ?? (plan ? undefined : derived.toSorted(byOrigin)[0]);
   // An earlier result with losses ranks below the files that it was made from.
   const applied = plan && schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex;
   const reached = Math.max(
@@ -283,7 +283,9 @@ async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | un
   if (!salvaged || !exact) return salvaged ?? exact;
   const lead = salvaged.revision - exact.revision || (salvaged.point?.index ?? 0) - (exact.point?.index ?? 0);
   if (lead <= 0) return exact;
-  const isTied = salvaged.salvaged!.isTied || exact.base.path === salvaged.base.path;
+  // The tree of an uncertain root may lack records without a sign of damage.
+  const isCertain = salvaged.salvaged!.isTied && planning.databases[0]!.isRootCertain;
+  const isTied = isCertain || exact.base.path === salvaged.base.path;
   return isTied ? salvaged : { ...salvaged, rival: exact };
 }
 
@@ -350,7 +352,7 @@ async function fromSalvage(
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
 }
 
-function nothingLeft({ databases, wals, derived }: Planning): CorruptError {
+function nothingLeft({ databases, wals, derived }: Planning): ToolError {
   const reasons = [
     ...derived.map(({ name, origin }) => describeUnused(name, origin!)),
     ...databases.map(
@@ -358,7 +360,9 @@ function nothingLeft({ databases, wals, derived }: Planning): CorruptError {
     ),
     ...wals.map(({ wal }) => wal.whyIncomplete ?? 'the WAL has no complete history'),
   ];
-  return new CorruptError(
+  // An edited backup is intact, and is only of another history than the other inputs.
+  const Failure = derived.some(({ origin }) => isEdited(origin)) ? RefusedError : CorruptError;
+  return new Failure(
     'recover.nothing',
     `nothing can be recovered: ${reasons.join('; ') || 'there is no WAL'}`,
     {

@@ -1,10 +1,11 @@
 /** Compares two undamaged states, of which one may be compacted beyond the other. */
 import { isDeepStrictEqual } from 'node:util';
-import { user as userMessage } from '../format/proto/authpb.ts';
+import { role as roleMessage, user as userMessage } from '../format/proto/authpb.ts';
 import { lease as leaseMessage } from '../format/proto/leasepb.ts';
 import type { Disk } from '../bytes/disk/disk.ts';
-import { ascending, compareBytes, latin1 } from '../bytes/memory/order.ts';
+import { ascending, compareBytes, fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
+import { ignoreDamage } from '../errors.ts';
 import type { User } from '../format/proto/authpb.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
@@ -17,6 +18,7 @@ import { EMPTY_STORE_REVISION, findNewestRevision } from '../store/mvcc/newest-r
 import { MvccStore } from '../store/mvcc/store.ts';
 import type { BucketName } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import type { AffectedKey } from './losses.ts';
 
 export const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
 /** The buckets that hold the state besides the keys. */
@@ -65,11 +67,21 @@ function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean 
   if (compareBytes(a, b) === 0) return true;
   // A member stores checkpoints only if it is configured to.
   if (bucket === 'lease') return leaseMessage.decode(a).ttl === leaseMessage.decode(b).ttl;
+  // etcd orders the permissions of one key in a way that a replay does not repeat.
+  if (bucket === 'authRoles') return isDeepStrictEqual(permissionsOf(a), permissionsOf(b));
   if (bucket !== 'authUsers') return false;
   // For a plain password in the WAL, each member and each replay computes another hash.
   const [x, y] = [a, b].map((bytes) => userMessage.decode(bytes)) as [User, User];
   const isRehashed = x.password.filter((byte, i) => byte !== y.password[i]).length >= SALTED_DIFFERENCES_MIN;
   return isRehashed && isDeepStrictEqual({ ...x, password: y.password }, { ...y });
+}
+
+function permissionsOf(row: Uint8Array): string[] {
+  const { name, keyPermission } = roleMessage.decode(row);
+  const lines = keyPermission.map(({ permType, key, rangeEnd }) =>
+    JSON.stringify([permType, latin1(key), latin1(rangeEnd)]),
+  );
+  return [JSON.stringify(name), ...lines.sort()];
 }
 
 /** Yields the items of two sorted lists in pairs. An item that only one list has is paired with undefined. */
@@ -126,4 +138,25 @@ function follows(before: KeyEntry | undefined, after: KeyEntry, revision: number
   if (before?.createRevision !== after.createRevision) return false;
   if (after.modRevision > revision) return after.version > before.version;
   return before.modRevision === after.modRevision && before.sub === after.sub;
+}
+
+/** Returns the keys of which a state that was not used has another record. */
+export async function findDisputedKeys(
+  rows: BackendView,
+  rivals: readonly BackendView[],
+  pacer: Pacer,
+): Promise<AffectedKey[]> {
+  if (rivals.length === 0) return [];
+  const all = { key: new Uint8Array(), end: new Uint8Array() };
+  const own = await MvccStore.open(new Overlay(rows), pacer);
+  const keys: AffectedKey[] = [];
+  for (const rival of rivals) {
+    const other = await MvccStore.open(new Overlay(rival), pacer).catch(ignoreDamage);
+    for (const head of other?.heads(all) ?? []) {
+      const key = fromLatin1(head.key);
+      if (own.heads({ key, end: undefined })[0]?.modRevision !== head.modRevision)
+        keys.push({ key, doubt: 'conflict' });
+    }
+  }
+  return keys;
 }

@@ -25,22 +25,25 @@ const SEARCHED_REVISIONS = 100;
 
 /** Compares two WALs where they overlap. In one raft log, an index and a term identify an entry. */
 export function compareWals(a: EffectiveWal, b: EffectiveWal): Relation {
-  const relations = a.spans().flatMap((x) => b.spans().map((y) => compareSpans(x, y)));
+  const unverified = [...a.unverifiedIndexes, ...b.unverifiedIndexes];
+  const relations = a.spans().flatMap((x) => b.spans().map((y) => compareSpans(x, y, unverified)));
   return relations.includes('different') ? 'different' : relations.includes('same') ? 'same' : 'unknown';
 }
 
-function compareSpans(a: EntrySpan, b: EntrySpan): Relation {
+function compareSpans(a: EntrySpan, b: EntrySpan, unverified: readonly number[]): Relation {
   const first = Math.max(a.firstIndex, b.firstIndex);
   let last = Math.min(a.lastIndex, b.lastIndex);
   // Segments that were passed one by one follow each other exactly.
   if (last < first) return last + 1 === first ? 'same' : 'unknown';
   for (; last >= first && a.termAt(last) !== b.termAt(last); last--)
-    if (last <= Math.min(a.commit, b.commit)) return 'different';
+    if (last <= Math.min(a.commit, b.commit) && !unverified.includes(last)) return 'different';
   const range = { after: Math.max(first - 1, last - COMPARED_ENTRIES), upTo: last };
   const others = b.entries(range);
   let relation: Relation = 'unknown';
-  for (const { type, data } of a.entries(range)) {
-    if (compareBytes(data, (others.next().value as WalEntry).data) !== 0) return 'different';
+  for (const { index, type, data } of a.entries(range)) {
+    const other = others.next().value as WalEntry;
+    if (unverified.includes(index)) continue;
+    if (compareBytes(data, other.data) !== 0) return 'different';
     // Membership changes and empty entries are equal in all clusters with the same configuration.
     if (type === ENTRY_TYPE.normal && data.length > 0) relation = 'same';
   }

@@ -1,7 +1,9 @@
-/** Compares the users and roles of the source with the entries that have added or deleted them. */
+/** Compares the users, roles and leases of the source with the entries that have added or deleted them. */
 import { encodeString } from '../../bytes/text/go-text.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AuditCase } from './case.ts';
 import type { ProvenSource } from './source.ts';
@@ -31,6 +33,35 @@ export async function auditAccounts(audit: AuditCase, source: ProvenSource): Pro
     const message = `${witness.name} lacks the change of a user or role in entry ${entry.index}`;
     return void losses.push({ kind: 'bucket', message });
   }
+}
+
+/** Longest TTL to which etcd raises a short one, in seconds: one and a half of its longest election timeout. */
+const RAISED_TTL_MAX = 75n;
+
+/** Records a loss for a lease whose TTL differs in one bit from that of its grant, unless another grant has it. */
+export async function auditLeases(
+  { ownWals, losses, pacer }: AuditCase,
+  source: ProvenSource,
+): Promise<void> {
+  const { rows, index, witness } = source;
+  const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
+  if (!wal || !witness || rows.scan('lease')[Symbol.iterator]().next().done) return;
+  const [altered, confirmed] = [new Set<bigint>(), new Set<bigint>()];
+  for (const entry of wal.entries({ after: 0, upTo: index })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const grant = v3RequestOf(entry)?.leaseGrant;
+    const row = grant && rows.get('lease', leaseKey(grant.id));
+    if (!row) continue;
+    const ttl = BigInt(leaseMessage.decode(row).ttl);
+    const bits = ttl ^ grant.ttl;
+    if (bits === 0n || (grant.ttl < ttl && ttl <= RAISED_TTL_MAX)) confirmed.add(grant.id);
+    else if ((bits & (bits - 1n)) === 0n) altered.add(grant.id);
+  }
+  if ([...altered].some((id) => !confirmed.has(id)))
+    losses.push({
+      kind: 'bucket',
+      message: `${witness.name} has a lease with another TTL than its grant in the WAL`,
+    });
 }
 
 interface AccountChange {

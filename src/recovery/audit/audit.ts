@@ -5,6 +5,7 @@
  */
 import { OTHER_WRITES, v3RequestOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type WalEntry } from '../../member/effective-wal.ts';
@@ -15,10 +16,11 @@ import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { auditAccounts } from './accounts.ts';
+import { auditAccounts, auditLeases } from './accounts.ts';
 import type { AuditCase, RecoveryClaim } from './case.ts';
 import { auditDatabases } from './databases.ts';
 import { auditEnd } from './end.ts';
+import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
 import { ACCOUNT_BUCKETS, type PlacedState, placeState } from '../../state/comparison.ts';
 import { auditValues } from './values.ts';
@@ -92,6 +94,11 @@ async function auditClaim(
   const confirmedRevision = await auditDatabases(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source) await auditAccounts(audit, source);
+  if (source?.witness && !source.witness.isSealed && !isRolledBack(source, audit)) {
+    await auditLeases(audit, source);
+    await auditSecondSource(audit, source);
+  }
+  if (source && confirmedRevision < source.revision) auditAlarms(audit, source);
   await auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
@@ -110,6 +117,14 @@ async function auditClaim(
     isExact: isExact && isProven,
     source,
   };
+}
+
+/** A CORRUPT alarm shows that some member differs from the others, and the source may be that one. */
+function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSource): void {
+  if (!witness || index === 0 || !result.schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
+    return;
+  const message = `a value may be wrong: alarm CORRUPT is active, and no other member confirms ${witness.name}`;
+  losses.push({ kind: 'values', message });
 }
 
 function auditV2Keys({ witnesses, result, losses }: AuditCase): void {

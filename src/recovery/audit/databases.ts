@@ -1,25 +1,23 @@
 /** Places every database before or after the result, and requires that it agrees with the result or is explained. */
-import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Loss } from '../../state/losses.ts';
 import { lastWritesOf, leadsTo, rowsAt, shareMember } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import type { BucketName } from '../../store/schema/buckets.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction } from './case.ts';
+import { deriveFrom, hasSameAccess } from './second-source.ts';
 import { isFromStart, type ProvenSource } from './source.ts';
 import {
-  ACCESS_BUCKETS,
   ACCOUNT_BUCKETS,
   findConflictingKeys,
   findDifferentRow,
+  findDisputedKeys,
   type PlacedState,
   placeState,
 } from '../../state/comparison.ts';
@@ -143,7 +141,9 @@ function placeDatabase(
   const { result, claim } = audit;
   const isOtherCluster = schema !== undefined && !shareMember(schema, result.schema);
   const isUsed = isSource || isDeepStrictEqual(origin, result.schema.storedOrigin);
-  if (origin && isEdited(origin) && !isOtherCluster && !isUsed && !isRestored(audit))
+  // A rollback of the edited source is compared like any other state.
+  const isRollback = claim.until !== undefined && isEdited(result.schema.storedOrigin);
+  if (origin && isEdited(origin) && !isOtherCluster && !isUsed && !isRollback && !isRestored(audit))
     return {
       kind: 'history',
       message: describeUnused(name, origin),
@@ -226,42 +226,32 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
       kind: 'history',
       message: `${database.name} differs in ${plural(conflicts.size, 'key')}, so one side is damaged or of another history`,
     });
+  const isOtherHistory = conflicts.size >= FOREIGN_RECORDS_MIN || !shareMember(state.schema, result.schema);
   for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  for (const other of await findDisputedKeys(result.rows, isOtherHistory ? [state.rows] : [], pacer))
+    if (!conflicts.has(latin1(other.key))) keys.push(other);
   return false;
 }
 
 /** Returns how the leases, users or roles of a state contradict those of the result, if they do. */
 async function findAccessDifference(state: PlacedState, audit: AuditCase): Promise<string | undefined> {
   const { result, claim, ownWals, pacer } = audit;
-  const differs = async (buckets: readonly BucketName[]): Promise<boolean> =>
-    (await findDifferentRow(result.rows, state.rows, buckets, pacer)) !== undefined;
   // Every change of a user or a role raises the auth revision.
   const lead = (state.schema.authRevision ?? 1) - (result.schema.authRevision ?? 1);
-  if (lead === 0 && (await differs(ACCOUNT_BUCKETS))) return 'other users or roles';
-  if (claim.until) return undefined;
-  if (state.revision !== result.revision)
-    return hasOtherTtl(state, audit) ? 'a lease with another TTL' : undefined;
+  if (lead === 0 && (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)))
+    return 'other users or roles';
+  if (claim.until || state.revision !== result.revision) return undefined;
   if (lead > 0) return 'later users or roles';
   // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
   const isOrdered =
     state.index < result.index || (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0);
-  if (isOrdered || !shareMember(state.schema, result.schema))
-    return hasOtherTtl(state, audit) ? 'a lease with another TTL' : undefined;
-  return (await differs(ACCESS_BUCKETS)) ? 'other leases, users or roles' : undefined;
-}
-
-/** Returns whether a lease has changed its TTL since an earlier state, although the WAL has not granted it again. */
-function hasOtherTtl({ rows, index }: PlacedState, { result, ownWals }: AuditCase): boolean {
-  const changed = new Set<bigint>();
-  for (const { key, value } of rows.scan('lease')) {
-    const [{ id, ttl }, later] = [leaseMessage.decode(value), result.rows.get('lease', key)];
-    if (later && leaseMessage.decode(later).ttl !== ttl) changed.add(id);
-  }
-  const wal =
-    changed.size > 0 ? [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal : undefined;
-  for (const entry of wal?.entries({ after: index, upTo: result.index }) ?? [])
-    changed.delete(v3RequestOf(entry)?.leaseGrant?.id ?? 0n);
-  return wal !== undefined && changed.size > 0;
+  if (isOrdered || !shareMember(state.schema, result.schema) || (await hasSameAccess(state, audit)))
+    return undefined;
+  // The member may have been restored from this state, and have numbered its entries anew.
+  const restored = isRestored(audit)
+    ? await deriveFrom(state, audit, { after: 0, skipsKeys: true })
+    : undefined;
+  return restored && (await hasSameAccess(restored, audit)) ? undefined : 'other leases, users or roles';
 }
 
 /** Returns whether the database is of the result's history, but contradicts an entry with a valid CRC. */

@@ -119,19 +119,22 @@ async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): P
   const { result, ownWals, pacer, disk } = audit;
   const entries = (): Iterable<WalEntry> => one.wal.entries({ after: 0, upTo: result.index });
   if (ownWals.has(one) || countWrites(entries()) === 0) return true;
-  const state = isProven ? await replayMember(one, audit) : undefined;
-  if (state)
-    return (
-      state.revision <= result.revision &&
-      (await findConflictingKeys(state, result, { pacer, disk })).size === 0
-    );
+  const isEarlier = async (state: PlacedState | undefined): Promise<boolean> =>
+    state !== undefined &&
+    state.revision <= result.revision &&
+    (await findConflictingKeys(state, result, { pacer, disk })).size === 0;
+  const committed = isProven ? await replayMember(one, one.wal.commit, audit) : undefined;
+  if (committed && !(await isEarlier(committed))) return false;
   const anchors = await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage);
-  return anchors !== undefined && anchors.length > 0;
+  if (anchors?.length) return true;
+  // Without a common write, a conflict in the uncommitted entries may show another history.
+  return committed !== undefined && (await isEarlier(await replayMember(one, one.wal.lastIndex, audit)));
 }
 
 /** Returns the state to which a WAL leads by the result's index. Returns undefined if it has no undamaged base. */
 async function replayMember(
   { wal, member, name }: WalWitness,
+  commit: number,
   { witnesses, result, pacer }: AuditCase,
 ): Promise<PlacedState | undefined> {
   const database = witnesses.databases.find(
@@ -142,7 +145,7 @@ async function replayMember(
   const rows = new Overlay(new BoltView(database?.source ?? emptyDatabase(name, version).source));
   const options = {
     version,
-    commit: wal.lastIndex,
+    commit,
     upTo: result.index,
     hasTerm: false,
     passwordCost: THROWAWAY_PASSWORD_COST,

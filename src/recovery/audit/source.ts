@@ -33,7 +33,7 @@ export interface ProvenSource extends PlacedState {
 }
 
 /** Consecutive entries of one WAL, in `(after, upTo]`. */
-interface Link extends EntryRange {
+export interface Link extends EntryRange {
   span: EntrySpan;
   owner: WalWitness;
 }
@@ -139,7 +139,7 @@ export function isFromStart(wal: EffectiveWal): boolean {
  * Returns the entries that lead from index `after` to a state. It works backwards: in raft, two logs with the same term at one
  * index are equal up to it, and all logs are equal in their committed entries.
  */
-function linkEntries(
+export function linkEntries(
   after: number,
   result: Pick<PlacedState, 'index' | 'term'>,
   { ownWals }: AuditCase,
@@ -155,9 +155,9 @@ function linkEntries(
   const links: Link[] = [];
   for (let upTo = result.index; upTo > after; upTo = links[0]!.after) {
     const nextTerm = links[0]?.span.termAt(upTo + 1);
-    const fits = ({ span }: (typeof spans)[number]): boolean => {
+    const fits = ({ span, owner }: (typeof spans)[number]): boolean => {
       const term = span.termAt(upTo);
-      if (term === undefined) return false;
+      if (term === undefined || owner.wal.unverifiedIndexes.includes(upTo)) return false;
       if (nextTerm === undefined) return term === (result.term ?? term);
       // The leader of a term writes one entry for each index, and never replaces it.
       return (
@@ -166,7 +166,8 @@ function linkEntries(
     };
     const found = spans.find(fits);
     if (!found) return undefined;
-    links.unshift({ ...found, after: Math.max(after, found.span.firstIndex - 1), upTo });
+    const unverified = found.owner.wal.unverifiedIndexes.filter((index) => index < upTo);
+    links.unshift({ ...found, after: Math.max(after, found.span.firstIndex - 1, ...unverified), upTo });
   }
   return result.index < after ? undefined : links;
 }
@@ -265,9 +266,9 @@ async function isRejectionConfirmed(source: ProvenSource, audit: AuditCase): Pro
 }
 
 /** Returns undefined if an entry does not decode. */
-async function replayLinks(
+export async function replayLinks(
   links: readonly Link[],
-  source: ProvenSource,
+  source: PlacedState,
   { claim, pacer }: AuditCase,
   keepsTxnReads: boolean,
 ): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {

@@ -4,13 +4,16 @@ import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts'
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
-import { damageBetween, flatten } from '../../check/agreement/writes.ts';
+import { changeOf } from '../../check/agreement/revisions.ts';
+import { damageBetween, fitsRecord, flatten, REVOCATION, v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
-import type { PutRequest } from '../../format/proto/rpcpb.ts';
+import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
+import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
@@ -42,6 +45,7 @@ export async function auditValues(
   };
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
   const unmatched: UnmatchedRecord[] = [];
+  const orphans: Array<{ key: string; lease: bigint }> = [];
   let count = 0;
   await eachRecord(
     source.rows,
@@ -50,6 +54,9 @@ export async function auditValues(
       if (record.isEmpty || record.isTombstone) return;
       const key = value.subarray(record.keyStart, record.keyEnd);
       if (live.heads({ key, end: undefined })[0]?.modRevision !== record.main) return;
+      const { lease } = changeOf(record, value);
+      if (lease !== 0n && !result.rows.get('lease', leaseKey(lease)))
+        orphans.push({ key: latin1(key), lease });
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;
@@ -59,7 +66,9 @@ export async function auditValues(
     },
     range,
   );
-  const refuted = new Set<string>();
+  // A revocation deletes the keys of its lease, so such a key comes from a stale page.
+  const revoked = orphans.length > 0 ? findRevokedLeases(audit, source.index) : undefined;
+  const refuted = new Set(orphans.filter(({ lease }) => revoked!.has(lease)).map(({ key }) => key));
   for (const { wal } of unmatched.length > 0 ? audit.ownWals : [])
     for (const span of wal.spans().filter(isCertainSpan))
       for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);
@@ -77,6 +86,14 @@ export async function auditValues(
       message: `a value may be wrong: ${witness.name} is damaged (${witness.damage}), and nothing confirms ${plural(count, 'value')}`,
     });
   return count;
+}
+
+function findRevokedLeases({ ownWals }: AuditCase, upTo: number): Set<bigint> {
+  const ids = new Set<bigint>();
+  for (const { wal } of ownWals)
+    for (const entry of wal.entries({ after: 0, upTo }))
+      if (writeIn(entry) === REVOCATION) ids.add(v3RequestOf(entry)!.leaseRevoke!.id);
+  return ids;
 }
 
 /** A live record that no put matches, although one has its key and size, or its value. */
@@ -107,32 +124,54 @@ async function findAltered(
     const { key, value } = stored(record);
     for (const shape of shapesOf(key, value)) byShape.set(shape, record);
   }
-  const [altered, inherited] = [new Set<string>(), new Set<string>()];
-  for (const { put, index } of putsIn(span, source.index)) {
-    // A put that keeps the value can carry it over from before the WAL.
-    if (put.ignoreValue) inherited.add(latin1(put.key));
+  const altered = new Set<string>();
+  /** The keys of puts that keep the value, which they can carry over from before the WAL. */
+  const inherited = new Set<string>();
+  /** The keys whose value differs from a put as only damage does. */
+  const resembling = new Set<string>();
+  /** The records whose key may be damaged, by the key of the put. That key must be missing, and not written again. */
+  const renamed = new Map<string, string>();
+  // The revisions above the compaction were compared with their entries already.
+  const comparedAbove = span.termAt(source.index) === undefined ? Infinity : source.compactRevision;
+  for (const write of putsIn(span, source.index)) {
+    const { put, index } = write;
+    const name = latin1(put.key);
+    renamed.delete(name);
+    if (put.ignoreValue) inherited.add(name);
     const before = anchors[partitionPoint(anchors, (anchor) => anchor.index < index) - 1]?.revision ?? 0;
     for (const record of shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? [])) {
       if (record.revision <= before) continue;
-      const { key, value } = stored(record);
-      const isInSpan = first < record.revision && record.revision <= last;
+      const { key, value, lease, createRevision } = stored(record);
       const isDistinctive = value.length >= DISTINCTIVE_BYTES;
-      const isAltered =
-        latin1(put.key) === record.key
-          ? isInSpan || (isDistinctive && damageBetween(put.value, value))
-          : (isInSpan || isDistinctive) && damageBetween(put.key, key);
-      if (isAltered) altered.add(record.key).add(latin1(put.key));
+      const isDamaged =
+        name === record.key &&
+        isDistinctive &&
+        (damageBetween(put.value, value) || hasStalePage(put.value, value));
+      if (isDamaged) resembling.add(name);
+      if (record.revision > comparedAbove) continue;
+      const isInSpan = first < record.revision && record.revision <= last;
+      const fits =
+        isDistinctive && fitsRecord(write, { lease, createRevision, modRevision: record.revision });
+      if (name === record.key && (isInSpan || (fits && isDamaged))) altered.add(name);
+      if (name !== record.key && (isInSpan || fits) && damageBetween(put.key, key))
+        renamed.set(name, record.key);
     }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
-  for (const key of inherited) altered.delete(key);
+  const live = renamed.size > 0 ? await MvccStore.open(new Overlay(source.rows), pacer) : undefined;
+  for (const [key, damaged] of renamed) if (!live!.has(fromLatin1(key))) altered.add(key).add(damaged);
+  for (const key of inherited) altered[resembling.has(key) ? 'add' : 'delete'](key);
   return altered;
 }
 
-function* putsIn(span: EntrySpan, upTo: number): Generator<{ put: PutRequest; index: number }> {
+function* putsIn(
+  span: EntrySpan,
+  upTo: number,
+): Generator<{ put: PutRequest; op: RequestOp; index: number }> {
   for (const entry of span.entries({ after: 0, upTo })) {
     const op = writeIn(entry);
-    for (const { requestPut: put } of op ? flatten(op) : []) if (put) yield { put, index: entry.index };
+    for (const { requestPut: put } of op ? flatten(op) : [])
+      if (put) yield { put, op: op!, index: entry.index };
   }
 }
 
@@ -175,4 +214,11 @@ function hasZeroPages(value: Uint8Array): boolean {
     start = bytes.indexOf(ZERO_PAGE, end);
   }
   return false;
+}
+
+/** Returns whether a value of several pages begins like the written one, and then differs for a sector or to its end. */
+function hasStalePage(written: Uint8Array, stored: Uint8Array): boolean {
+  const first = stored.length > PAGE_SIZE ? written.findIndex((byte, i) => byte !== stored[i]) : -1;
+  const last = written.findLastIndex((byte, i) => byte !== stored[i]);
+  return first >= DISTINCTIVE_BYTES && (last - first >= SECTOR_SIZE / 2 || last === stored.length - 1);
 }

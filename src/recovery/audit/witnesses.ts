@@ -6,7 +6,7 @@ import { ascending, compareBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, type Finding, ignoreDamage, ToolError } from '../../errors.ts';
-import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
+import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
@@ -151,7 +151,8 @@ async function examineDatabase(
   const source = sectors.wrap(file);
   const metas = orUndefined(() => readMetas(source));
   const length = metas && metas.live.highWaterMark * metas.live.pageSize;
-  using digest = file.size - TRAILER_SIZE === length ? startSha256({ path: file.name, length }) : undefined;
+  const hasDigest = length !== undefined && hasTrailer(file.size) && file.size > length;
+  using digest = hasDigest ? startSha256({ path: file.name, length: file.size - TRAILER_SIZE }) : undefined;
   let damage = await findDamage(source, pacer);
   if (sectors.count > 0) damage ??= 'it has unreadable sectors';
   const isTreeIntact = damage === undefined;
@@ -170,7 +171,8 @@ async function examineDatabase(
   if (mayBeStale && scanned!.revision > treeRevision!) damage ??= 'its records end before its compaction';
   const isOpen = !hasBothMetas || schema === undefined || treeRevision === undefined;
   // The free pages of a restored database hold the consistent index of the cluster before. A backup has only one tree.
-  const scannedIndex = !schema || (!hasBothMetas && !digest) ? scanned?.index : undefined;
+  const isIndexHidden = (!schema || (!hasBothMetas && !digest)) && !member?.wal?.wal.isRestored;
+  const scannedIndex = isIndexHidden ? scanned?.index : undefined;
   return {
     name: file.name,
     member,

@@ -7,7 +7,7 @@ import { compareBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
-import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
+import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { assertUndamaged } from '../../state/base.ts';
@@ -131,9 +131,9 @@ export class InputDatabase {
   async #checkOnce({ live }: Metas, pacer: Pacer): Promise<void> {
     if (this.isSuspect) this.damage ??= await this.#findPageDamage(pacer);
     if (this.damage) return;
-    const length = live.highWaterMark * live.pageSize;
-    using digest =
-      this.file.size === length + TRAILER_SIZE ? startSha256({ path: this.name, length }) : undefined;
+    const length = this.file.size - TRAILER_SIZE;
+    const hasDigest = hasTrailer(this.file.size) && length >= live.highWaterMark * live.pageSize;
+    using digest = hasDigest ? startSha256({ path: this.name, length }) : undefined;
     this.damage = await this.damageOf(this.lenient, pacer);
     if (!digest) this.damage ??= await this.#findStaleEnd(pacer);
     if (this.damage || !digest) return;

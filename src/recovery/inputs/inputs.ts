@@ -93,7 +93,13 @@ export class RecoveryInputs implements Disposable {
     const edits = unrelated.filter(({ origin }) => isEdited(origin));
     const exactEdits = edits.filter(({ origin }) => !origin!.isLossy);
     const furthest = (edits.length > 0 ? edits : unrelated).toSorted(byOrigin).slice(0, 1);
-    const used = exactEdits.length > 0 ? exactEdits : furthest;
+    // A recovery of an edited backup repeats its changes, and adds its own.
+    const isRecovered = ({ origin }: InputDatabase): boolean =>
+      exactEdits.some(
+        (other) =>
+          isProperPrefix(other.origin!.changes, origin!.changes) && other.origin!.revision > origin!.revision,
+      );
+    const used = exactEdits.length > 0 ? exactEdits.filter((one) => !isRecovered(one)) : furthest;
     for (const database of derived.filter((one) => !used.includes(one)))
       this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
     const [first, ...others] = used;
@@ -175,6 +181,10 @@ export class RecoveryInputs implements Disposable {
   }
 }
 
+function isProperPrefix(start: readonly string[], all: readonly string[]): boolean {
+  return start.length < all.length && start.every((item, i) => item === all[i]);
+}
+
 /** Orders derived backups from the furthest. */
 export function byOrigin({ origin: a }: InputDatabase, { origin: b }: InputDatabase): number {
   return b!.revision - a!.revision || b!.consistentIndex - a!.consistentIndex;
@@ -187,7 +197,8 @@ function hasOldHistory(
   { members, consistentIndex }: Origin,
   { databases, wals }: Pick<RecoveryInputs, 'databases' | 'wals'>,
 ): boolean {
-  const isOld = (id: bigint | undefined): boolean => id === undefined || members.includes(formatId(id));
+  const isOld = (id: bigint | undefined): boolean =>
+    id === undefined || members.length === 0 || members.includes(formatId(id));
   const hasOldWal = wals.some(({ wal }) => {
     // A member that joined the old cluster after the derived state has a new id too.
     const mayHaveJoined = !wal.isRestored && wal.firstIndex <= consistentIndex + 1;

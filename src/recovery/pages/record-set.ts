@@ -35,6 +35,8 @@ export class RecordSet {
   readonly coverages: RecordCoverage[] = [];
   /** The positions at which a branch shows that a transaction continues in a damaged page. */
   continuations: TreeLeaves['continuations'] = [];
+  /** Whether a tree may have led to a leaf of an older commit. */
+  mayHaveStaleLeaf = false;
   /** Number of records that were compared between different files, by outcome. */
   readonly #compared = { equal: 0, different: 0 };
   /** Highest revision with each outcome. */
@@ -47,7 +49,8 @@ export class RecordSet {
   }
 
   /** Adds the records of a tree's intact leaves. */
-  addTree(tree: StateTree, { records, holes, continuations }: TreeLeaves): void {
+  addTree(tree: StateTree, { records, holes, continuations, hasMisplacedPage = false }: TreeLeaves): void {
+    this.mayHaveStaleLeaf ||= hasMisplacedPage;
     this.continuations = this.continuations.concat(continuations);
     const { revision, compactRevision, finishedRevision } = tree;
     const ranges = subtractRanges([{ first: 1, last: revision }], holes);

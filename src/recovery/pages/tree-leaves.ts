@@ -1,8 +1,9 @@
 /** Collects the records that the tree of bucket `key` leads to. */
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { Finding } from '../../errors.ts';
-import { PageChecker } from '../../format/bolt/check.ts';
+import { type KeyBounds, PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
+import type { Page } from '../../format/bolt/page.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { appendRange, type RevisionRange } from '../../state/ranges.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
@@ -17,10 +18,21 @@ export interface TreeLeaves {
   continuations: Array<Pick<FoundRecord, 'main' | 'sub'>>;
   /** Whether a page was left to the page scan. It may hold only a part of one revision, which leaves no hole. */
   hasSkippedPage: boolean;
+  /** Whether a page does not fit its parent. If the parent is the stale one, the other leaves may be old too. */
+  hasMisplacedPage?: boolean;
   /** The pages of the intact leaves, with one byte per page. */
   usedPages: Uint8Array;
   /** The first damaged page. */
   damage: Finding | undefined;
+}
+
+/** Skips a branch whose keys are not those that its parent gives. It is stale, and leads to pages of another time. */
+class BranchChecker extends PageChecker {
+  misplacedPage: number | undefined;
+
+  override checkNode(page: Page, range: KeyBounds): boolean {
+    return super.checkNode(page, range) && (page.isLeaf || page.id !== this.misplacedPage);
+  }
 }
 
 /** Reads the intact leaves, and marks their pages in `usedPages`. The others are left to the page scan. */
@@ -62,11 +74,12 @@ export async function readLeaves(
   };
   let damagedPage: number | undefined;
   let damage: Finding | undefined;
-  const checker = new PageChecker({
+  const checker: BranchChecker = new BranchChecker({
     file: origin.path,
     claims: bolt.claims,
     report(finding) {
       damagedPage = finding.where.page;
+      if (finding.code === 'bolt.page.ancestor') checker.misplacedPage = damagedPage;
       damage ??= finding;
     },
   });
@@ -74,12 +87,17 @@ export async function readLeaves(
   const reader = new LeafReader(origin);
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
-    const isIntact = read.isIntact && damagedPage !== leaf.id;
+    const previous = records.at(-1)?.main ?? 0;
+    // A compaction deletes every tombstone below it, so such a leaf is stale.
+    const isStale = read.records.some(({ isTombstone, main }) => isTombstone && main < tree.finishedRevision);
+    const isIntact = read.isIntact && !isStale && damagedPage !== leaf.id;
     if (!isIntact) addToHole(leaves.bounds.low, leaf.isInline);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.
     if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);
     if (!isIntact) continue;
     const [first] = read.records;
+    // A gap above the compaction shows that a stale branch has skipped leaves, which may have held older records too.
+    if (first && first.main > Math.max(previous, tree.compactRevision, 1) + 1) holeStart ??= previous + 1;
     if (first && holeStart !== undefined) appendRange(holes, holeStart, first.main - Number(first.sub === 0));
     holeStart = undefined;
     if (!leaf.isInline) usedPages.fill(1, leaf.id, leaf.id + Math.ceil(leaf.usedSize / pageSize));
@@ -88,5 +106,6 @@ export async function readLeaves(
   if (holeStart !== undefined || tree.isOpenEnded)
     appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
   else if (records.length > 0) records.at(-1)!.isRevisionEnd = true;
-  return { records, holes, continuations, hasSkippedPage, usedPages, damage };
+  const hasMisplacedPage = checker.misplacedPage !== undefined;
+  return { records, holes, continuations, hasSkippedPage, hasMisplacedPage, usedPages, damage };
 }

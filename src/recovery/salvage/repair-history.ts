@@ -122,7 +122,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     // A record that the compaction deleted shows that the earlier records of its key are obsolete too.
     if (set.isCompacted(record)) view.isTombstone = true;
     // A stale or damaged page must not override a record that is known to have survived the compaction.
-    if (isOld && id !== -1 && !hasSurvived(record) && hasSurvived(newest[id]!)) {
+    if (isOld && id !== -1 && !set.mayHaveStaleLeaf && !hasSurvived(record) && hasSurvived(newest[id]!)) {
       ids[at] = -1;
       continue;
     }

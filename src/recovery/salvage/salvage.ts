@@ -9,6 +9,7 @@
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { affectedBy } from '../../errors.ts';
 import type { PagedFile } from '../../format/bolt/page-scan.ts';
+import type { EntryRange } from '../../member/effective-wal.ts';
 import { canFollow, findAnchors, type Anchor } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
@@ -56,6 +57,8 @@ export interface Salvaged extends Repaired {
   isOpenEnded: boolean;
   /** Whether common records show that the sources share a history. */
   isTied: boolean;
+  /** The entries that may have written the lost revisions. */
+  unapplied: EntryRange[];
   losses: Loss[];
   warnings: string[];
 }
@@ -80,7 +83,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   if (set.records.length === 0 && trees.length === 0) return undefined;
   const compactRevision = trees.reduce((highest, tree) => Math.max(highest, tree.compactRevision), -1);
   const leases = assembleSmallBuckets(trees, { index: undefined, version }).rows;
-  const { confirmed, historyEnd } = await fillFromWal(job, {
+  const { confirmed, historyEnd, anchors } = await fillFromWal(job, {
     set,
     others: leases,
     compactRevision,
@@ -118,6 +121,10 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     term,
     isOpenEnded: historyEnd.isOpenEnded && !isCut,
     isTied: set.isTied,
+    unapplied: repaired.lost.map(({ first, last }) => ({
+      after: anchors.findLast((anchor) => anchor.revision < first)?.index ?? 0,
+      upTo: anchors.find((anchor) => anchor.revision >= last)?.index ?? historyEnd.index ?? 0,
+    })),
     warnings,
     losses: [
       ...describeHoles(
@@ -260,11 +267,11 @@ interface Found {
 async function fillFromWal(
   job: SalvageJob,
   found: Found,
-): Promise<{ confirmed: RevisionRange[]; historyEnd: HistoryEnd }> {
+): Promise<{ confirmed: RevisionRange[]; historyEnd: HistoryEnd; anchors: Anchor[] }> {
   const { wal, pacer } = job;
   const { set, compactRevision } = found;
   const confirmed: RevisionRange[] = [];
-  if (wal.lastIndex === 0) return { confirmed, historyEnd: found.historyEnd };
+  if (wal.lastIndex === 0) return { confirmed, historyEnd: found.historyEnd, anchors: [] };
   const stored = set.records.filter(
     (record) => record.main <= found.historyEnd.revision && !set.isCompacted(record),
   );
@@ -313,11 +320,11 @@ async function fillFromWal(
   }
   set.add(added);
   const isClosed = isOpenEnded && historyEnd.index !== undefined && reached?.index === historyEnd.index;
-  if (isClosed) return { confirmed, historyEnd: { ...reached!, isOpenEnded: false } };
+  if (isClosed) return { confirmed, anchors, historyEnd: { ...reached!, isOpenEnded: false } };
   // The entries after the last record were applied, but their records are lost. They must be applied again.
   const last = isOpenEnded ? anchors.at(-1) : undefined;
   const isResumed = last && wal.reach({ ...last, term: undefined }) - last.index >= revision - last.revision;
-  return { confirmed, historyEnd: isResumed ? { ...last, isOpenEnded: false } : historyEnd };
+  return { confirmed, anchors, historyEnd: isResumed ? { ...last, isOpenEnded: false } : historyEnd };
 }
 
 /** Moves the end back to the last anchor if its index is unknown or wrong, so that the WAL can continue from there. */
@@ -330,7 +337,9 @@ function placeEnd(
   if (!last) return historyEnd;
   const isContradicted = databases.some(({ damage }) => damage && WRONG_INDEX_CODES.has(damage.code));
   const isOvertaken = historyEnd.index !== undefined && (anchors.at(-2)?.index ?? 0) > historyEnd.index;
-  if (historyEnd.index !== undefined && !isContradicted && !isOvertaken) return historyEnd;
+  // The free pages of a restored database hold the roots of the cluster before, with their higher indexes.
+  const isRenumbered = (historyEnd.index ?? 0) > wal.lastIndex && last.revision === historyEnd.revision;
+  if (historyEnd.index !== undefined && !isContradicted && !isOvertaken && !isRenumbered) return historyEnd;
   const isContinued = wal.lastIndex - last.index >= historyEnd.revision - last.revision;
   return isContinued ? { ...last, isOpenEnded: false } : { ...historyEnd, index: undefined };
 }

@@ -4,10 +4,11 @@
  */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { flatten, v3RequestOf, writeOf } from '../../check/agreement/writes.ts';
+import { flatten } from '../../check/agreement/writes.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
+import { writeIn } from '../shared-history.ts';
 
 /** The revision of the store after the entry at `index`. */
 export interface Anchor {
@@ -27,7 +28,7 @@ export async function findAnchors(
 ): Promise<Anchor[]> {
   const writers = new Map<number, number>();
   for (const entry of entries) {
-    const op = writeOf(v3RequestOf(entry));
+    const op = writeIn(entry);
     for (const { requestPut: put } of op ? flatten(op) : []) {
       if (!put || put.ignoreValue) continue;
       const hash = hashOfPut(put.key, put.value);

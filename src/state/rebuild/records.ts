@@ -14,6 +14,7 @@ import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
+import { valueOf } from '../../store/mvcc/key-value.ts';
 import { encodeRevision, RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
 import type { Anchor } from './anchors.ts';
 import {
@@ -191,7 +192,12 @@ class History implements SpeculationBase {
       .map((row) => ({ row, old: stored.get(latin1(row.key, 0, REVISION_SIZE)) }));
     const matches = pairs.map(({ row, old }) => old && compareRecords(row, old));
     const wrongKeyCount = stored.size - matches.filter((match) => match && match !== 'key').length;
-    const isUndecided = pairs.some(({ row }, at) => matches[at] === 'key' && !row.given.key);
+    // Damage changes a key or a value. If both differ, the record is that of another request.
+    const isUndecided = pairs.some(
+      ({ row, old }, at) =>
+        matches[at] === 'key' &&
+        (!row.given.key || compareBytes(valueOf(row.value), valueOf(old!.value)) !== 0),
+    );
     const isRefuted = isAssumed && matches.some((match) => match === 'key' || match === 'value');
     if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided || isRefuted) {
       for (const row of stored.values()) this.#index(row);

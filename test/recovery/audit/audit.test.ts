@@ -4,6 +4,7 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
@@ -225,4 +226,35 @@ describe('a record below the compaction, beside a purged WAL', () => {
       );
     });
   }
+});
+
+test('doubts a member with a CORRUPT alarm, unless another database confirms it', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const alarm = { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.corrupt };
+  const backup = await backupOf(t, member);
+  member.apply({ alarm });
+  const dataDir = await member.directory();
+  await assertDoubted(/alarm CORRUPT is active/, dataDir);
+  await assertProven(dataDir, backup);
+});
+
+describe('doubts a changed row that only another derivation covers', () => {
+  const permission = { name: 'r', perm: { key: Buffer.from('permitted') } };
+
+  async function changed(t: TestContext, firstIndex: number): Promise<[dataDir: string, backup: string]> {
+    const member = await branch(t, 'a', 3);
+    member.apply({ authRoleAdd: { name: 'r' } }, put('last', 'of the backup'));
+    const backup = await backupOf(t, member);
+    member.apply({ authRoleGrantPermission: permission }, ...writes('b', 3));
+    const content = (await member.commit()).toString('latin1').replaceAll('permitted', 'permittee');
+    return [await member.directory({ database: Buffer.from(content, 'latin1'), firstIndex }), backup];
+  }
+
+  test('from a backup', async (t) => {
+    await assertDoubted(/with the WAL leads to other leases, users or roles/, ...(await changed(t, 5)));
+  });
+
+  test('from the first entry', async (t) => {
+    await assertDoubted(/leases, users or roles|unusable/, (await changed(t, 1))[0]);
+  });
 });

@@ -1,0 +1,121 @@
+/**
+ * Derives the result again, from a backup or from the empty database. This is the second copy of the rows that no checksum
+ * covers: leases, users, roles, and the fields of a record besides its value.
+ */
+import { fromLatin1 } from '../../bytes/memory/order.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import {
+  ACCOUNT_BUCKETS,
+  findConflictingKeys,
+  findDifferentRow,
+  type PlacedState,
+  placeState,
+} from '../../state/comparison.ts';
+import { lastWritesOf, leadsTo, shareMember, writeIn } from '../../state/shared-history.ts';
+import { REVOCATION } from '../../check/agreement/writes.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { emptyDatabase } from '../../store/empty-database.ts';
+import { encodeIndex } from '../../store/schema/rows.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import type { AuditCase } from './case.ts';
+import { isFromStart, type Link, linkEntries, type ProvenSource, replayLinks } from './source.ts';
+
+const NOTHING = new Uint8Array();
+const EMPTY_NAME = 'an empty database';
+
+/** Records a loss if another derivation differs from the result. */
+export async function auditSecondSource(audit: AuditCase, source: ProvenSource): Promise<void> {
+  const { witnesses, result, ownWals } = audit;
+  const wals = [...ownWals].map(({ wal }) => wal);
+  if (wals.some(isFromStart)) {
+    const empty = new BoltView(emptyDatabase(EMPTY_NAME, dataVersionOf(result.schema, wals[0])).source);
+    const derived = await deriveFrom(placeState(empty, EMPTY_NAME), audit, { after: 0, skipsKeys: true });
+    if (derived && !(await hasSameAccess(derived, audit))) return reportAccess('the WAL', audit);
+  }
+  const backups = witnesses.databases
+    .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
+    .toSorted((a, b) => a.revision - b.revision)
+    .map(({ name, source: file }) => ({ name, state: placeState(new BoltView(file), name) }));
+  // The oldest backup is the least likely to have copied the damage.
+  for (const { name, state } of backups) {
+    const lastWrites = lastWritesOf(state.rows, state.revision);
+    const isTied =
+      state.index < source.index &&
+      !state.schema.storedOrigin &&
+      shareMember(state.schema, result.schema) &&
+      wals.some((wal) => leadsTo(wal, lastWrites, state));
+    const derived = isTied ? await deriveFrom(state, audit, { after: state.index }) : undefined;
+    if (derived?.revision === result.revision) return await compareDerived(derived, name, audit);
+  }
+  // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
+  const newest = wals.some(({ isRestored }) => isRestored) ? backups.at(-1) : undefined;
+  const derived = newest && (await deriveFrom(newest.state, audit, { after: 0 }));
+  if (!derived || derived.schema.authRevision !== result.schema.authRevision) return;
+  if (derived.revision === result.revision && newest.state.revision < result.revision)
+    await compareDerived(derived, newest.name, audit);
+  else if (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer))
+    reportAccess(`${newest.name} with the WAL`, audit);
+}
+
+async function compareDerived(derived: PlacedState, name: string, audit: AuditCase): Promise<void> {
+  const { result, losses, keys, pacer, disk } = audit;
+  const conflicts = await findConflictingKeys(derived, result, { pacer, disk });
+  for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  if (conflicts.size > 0)
+    losses.push({
+      kind: 'history',
+      message: `${name} with the WAL leads to other records of ${plural(conflicts.size, 'key')}`,
+    });
+  if (!(await hasSameAccess(derived, audit))) reportAccess(`${name} with the WAL`, audit);
+}
+
+function reportAccess(name: string, { losses }: AuditCase): void {
+  losses.push({
+    kind: 'bucket',
+    message: `${name} leads to other leases, users or roles than the result has`,
+  });
+}
+
+/** Returns whether a state has the leases, users and roles of the result. */
+export async function hasSameAccess(
+  { rows, schema }: PlacedState,
+  { result, pacer }: AuditCase,
+): Promise<boolean> {
+  const difference = await findDifferentRow(result.rows, rows, ['lease', ...ACCOUNT_BUCKETS], pacer);
+  return difference === undefined && schema.isAuthEnabled === result.schema.isAuthEnabled;
+}
+
+/**
+ * Applies the entries from `after` up to the result to another state. Returns undefined if some are missing, or if their
+ * outcome is not certain. With `skipsKeys`, memory does not grow with the WAL.
+ */
+export async function deriveFrom(
+  state: PlacedState,
+  audit: AuditCase,
+  { after, skipsKeys }: { after: number; skipsKeys?: boolean },
+): Promise<PlacedState | undefined> {
+  const links = linkEntries(after, audit.result, audit);
+  if (!links?.length || !schemaTraitsOf(audit.result.schema).keepsBucketsCurrent) return undefined;
+  if (links.some(({ owner }) => owner.wal.lastForcedIndex > after)) return undefined;
+  const rows = new Overlay(state.rows);
+  rows.put('meta', Buffer.from('consistent_index'), encodeIndex(after));
+  const replayed = await replayLinks(
+    skipsKeys ? links.map(withoutKeys) : links,
+    { ...state, rows },
+    audit,
+    true,
+  );
+  const isCertain = replayed && replayed.ambiguous.length + replayed.disputed.length === 0;
+  return isCertain ? placeState(replayed.rows, 'the replay') : undefined;
+}
+
+function withoutKeys(link: Link): Link {
+  function* entries(): Generator<WalEntry> {
+    for (const entry of link.span.entries(link))
+      yield (writeIn(entry) ?? REVOCATION) === REVOCATION ? entry : { ...entry, data: NOTHING };
+  }
+  return { ...link, span: { ...link.span, entries } };
+}
