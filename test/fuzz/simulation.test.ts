@@ -35,6 +35,26 @@ describe('keeps the promise of each verdict, and the five properties', () => {
   }
 });
 
+/** Tries that have failed, by seed. A change of the generator makes them draw other cases. */
+const FIXED_TRIES: Record<number, number[]> = {
+  13: [26, 68, 70, 92, 172, 763, 903, 1505, 1711, 1739],
+  21: [756, 835, 942, 1290, 1490, 1913, 2201, 2338, 2455, 2622, 2647, 2787, 2953],
+  22: [1506, 1565, 1576, 2229, 2873, 2940],
+  23: [223, 1770, 2174, 2291, 2310, 2568],
+  24: [152, 1994, 2280, 2827],
+};
+
+for (const [seed, numbers] of ONLY_TRY === undefined ? Object.entries(FIXED_TRIES) : []) {
+  test(`keeps them in the tries of seed ${seed} that have failed`, async () => {
+    for (const number of numbers)
+      for await (const report of runTries(1, number, Number(seed)))
+        assert.ok(
+          report.faults.every(({ excuse }) => excuse),
+          report.describe(),
+        );
+  });
+}
+
 test('simulates files that are GOOD for verify', async (t) => {
   for (let history = 0; history < VERIFIED_HISTORY_COUNT; history++) {
     const { directories, archive, steps } = (await drawHistory(randomFor(SEED, 0, history))).at(-1)!;

@@ -119,14 +119,18 @@ export async function hasSilentDamage({ folder, inputs }: Recovery, isCopyIgnore
     // A backup that is cut has lost its SHA-256.
     const isUnprotected = file.kind === 'backup' ? hasDamage(file, 'cut') : file.kind === 'database';
     if (!isUnprotected || hasDamage(file, 'missing')) continue;
+    // A stale meta page selects an older tree, in which other bytes matter.
+    const staleMetas = (file.damage ?? []).filter(
+      ({ kind, offset }) => kind === 'stale' && offset < 2 * PAGE_SIZE,
+    );
     for (const damage of file.damage ?? []) {
       if (damage.kind === 'cut' || damage.offset < 2 * PAGE_SIZE) continue;
-      const content = damagedBytes({ ...file, damage: [damage] })!;
+      const content = damagedBytes({ ...file, damage: [...staleMetas, damage] })!;
       const path = join(folder, 'probe.db');
       writeFileSync(path, content.subarray(0, content.length - (content.length % PAGE_SIZE)));
       const { findings } = await verify(path, {});
       if (findings.some(({ severity }) => severity !== 'note')) continue;
-      const [before, after] = [rowsOf(file.bytes), rowsOf(content)];
+      const [before, after] = [rowsOf(damagedBytes({ ...file, damage: staleMetas })!), rowsOf(content)];
       const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
         (name) => before.get(name) !== after.get(name),
       );

@@ -28,23 +28,27 @@ const TRIES_PER_HISTORY = 25;
 export const ONLY_TRY = process.env['ETCDKIT_TRY'] ? Number(process.env['ETCDKIT_TRY']) : undefined;
 
 /** Yields the reports of `count` tries from number `start`, or that of `ONLY_TRY`. */
-export async function* runTries(count: number, start = 0): AsyncGenerator<TryReport> {
+export async function* runTries(count: number, start = 0, seed = SEED): AsyncGenerator<TryReport> {
   const [first, end] = ONLY_TRY === undefined ? [start, start + count] : [ONLY_TRY, ONLY_TRY + 1];
   let moments: Moment[] = [];
   for (let number = first; number < end; number++) {
     if (number === first || number % TRIES_PER_HISTORY === 0)
-      moments = await drawHistory(randomFor(SEED, 0, Math.floor(number / TRIES_PER_HISTORY)));
+      moments = await drawHistory(randomFor(seed, 0, Math.floor(number / TRIES_PER_HISTORY)));
     const folder = mkdtempSync(join(tmpdir(), `etcdkit-try-${number}-`));
     try {
-      yield await runTry(number, moments, folder);
+      yield await runTry({ seed, number }, moments, folder);
     } finally {
       if (ONLY_TRY === undefined) rmSync(folder, { recursive: true, force: true });
     }
   }
 }
 
-async function runTry(number: number, moments: readonly Moment[], folder: string): Promise<TryReport> {
-  const random = randomFor(SEED, 1, number);
+async function runTry(
+  { seed, number }: { seed: number; number: number },
+  moments: readonly Moment[],
+  folder: string,
+): Promise<TryReport> {
+  const random = randomFor(seed, 1, number);
   const moment = random.pick(moments);
   const recoveries: Recovery[] = [];
   const faults: Fault[] = [];
@@ -71,7 +75,7 @@ async function runTry(number: number, moments: readonly Moment[], folder: string
   if (broken) faults.push(broken);
   const describe = (): string =>
     [
-      `seed ${SEED}, try ${number}; to repeat it and keep its files: ETCDKIT_SEED=${SEED} ETCDKIT_TRY=${number}`,
+      `seed ${seed}, try ${number}; to repeat it and keep its files: ETCDKIT_SEED=${seed} ETCDKIT_TRY=${number}`,
       ...faults.map(
         ({ kind, detail, excuse }) => `${kind}${excuse ? ` (exempt: ${excuse})` : ''}: ${detail}`,
       ),
