@@ -1,4 +1,5 @@
 /** Checks whether each etcd version could start from a directory. */
+import { basename } from 'node:path';
 import type { ErrorCode, Severity } from '../errors.ts';
 import { isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
@@ -38,7 +39,8 @@ export async function judgeStart(
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
-    const obstacle = received.get(start) ?? obstacleTo(version, start, member);
+    const obstacle =
+      received.get(start) ?? misnamedSegment(start, scan) ?? obstacleTo(version, start, member);
     if (obstacle !== undefined) return { version, obstacle };
     return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
   });
@@ -57,6 +59,14 @@ export async function judgeStart(
       `etcd ${own.version} cannot start: ${own.obstacle} (${able.join(', ')} could)`,
     );
   return starts;
+}
+
+/** Returns the reason why etcd would skip the entries after `start`. It chooses the first segment by its name. */
+function misnamedSegment(start: number, { wal }: WalScan): string | undefined {
+  const [next] = wal.entries({ after: start, upTo: start + 1 });
+  const chosen = wal.segments.findLastIndex(({ index }) => index <= start);
+  if (!next || wal.segments.findIndex(({ path }) => path === next.at.file) >= chosen) return undefined;
+  return `it would begin with ${basename(wal.segments[chosen]!.path)}, but entry ${next.index} is in an earlier segment`;
 }
 
 /**

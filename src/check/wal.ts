@@ -141,6 +141,9 @@ function checkLayout({ memberDir }: WalPaths, found: Found): string | undefined 
   return obstacle;
 }
 
+/** The names that etcd accepts. It scans the two numbers, and ignores any text before the last `.wal`. */
+const LOOSE_SEGMENT_NAME = /^[0-9a-fA-F]{1,16}-[0-9a-fA-F]{1,16}\.wal(?:.*\.wal)?$/;
+
 function checkOtherNames(others: string[], { input, bytes }: WalCheckOptions, found: Found): void {
   for (const name of others) {
     const path = join(input.walDir, name);
@@ -151,7 +154,10 @@ function checkOtherNames(others: string[], { input, bytes }: WalCheckOptions, fo
       status: 'skipped',
     });
     if (/^[01]\.tmp$/.test(name)) continue;
-    if (name.endsWith('.broken')) found('log.leftover', 'note', `${name} was set aside by a repair`, path);
+    if (LOOSE_SEGMENT_NAME.test(name))
+      found('wal.name', 'lossy', `etcd would read ${name} as a segment`, path, 'move it away');
+    else if (name.endsWith('.broken'))
+      found('log.leftover', 'note', `${name} was set aside by a repair`, path);
     else if (name !== 'lost+found') found('wal.name', 'note', `${name} is not an etcd file`, path);
   }
 }

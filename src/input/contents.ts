@@ -119,6 +119,9 @@ export class Contents {
 
 /** Returns the data or WAL directory that contains a file. `.` is the archive's root. */
 function directoryOf(name: string): string | undefined {
+  // Leftovers and copies inside a member, such as `wal.tmp` and `db.bak`, are not inputs of their own.
+  const [, dataDir] = /^(?:(.*)\/)?member\/(?:snap|wal|wal\.[^/]*)\/[^/]+$/.exec(name) ?? [null, null];
+  if (dataDir !== null) return dataDir ?? '.';
   if (kindOfPath(name) === 'foreign' && !isLevelFile(name)) return undefined;
   let directory = dirname(name);
   if (isLevelFile(name) && basename(directory) === 'db') directory = dirname(directory);

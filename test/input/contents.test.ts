@@ -24,6 +24,7 @@ test('selects a member directory at any depth and among other files', () => {
     'var/lib/etcd',
   ]);
   assert.deepEqual(choicesOf(below('etcd')), ['etcd']);
+  assert.deepEqual(choicesOf([...below('member'), 'member/snap/old.db', `member/wal.tmp/${SEGMENT}`]), ['.']);
   assert.deepEqual(choicesOf([SEGMENT, SEGMENT.replace(/^0/, '1')]), ['.']);
   assert.deepEqual(
     choicesOf(['m/snap/db/CURRENT', 'm/snap/db/000005.ldb', 'm/snap/db/LOCK', `m/wal/${SEGMENT}`]),

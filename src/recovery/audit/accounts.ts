@@ -37,30 +37,39 @@ export async function auditAccounts(audit: AuditCase, source: ProvenSource): Pro
 
 /** Longest TTL to which etcd raises a short one, in seconds: one and a half of its longest election timeout. */
 const RAISED_TTL_MAX = 75n;
+/** Longest TTL that etcd grants, in seconds. */
+const TTL_MAX = 9_000_000_000n;
 
-/** Records a loss for a lease whose TTL differs in one bit from that of its grant, unless another grant has it. */
+/**
+ * Records a loss for a lease that is missing after its grant, or whose TTL differs in one bit from that of its grant. A
+ * grant can fail if there is an alarm, or if the lease exists.
+ */
 export async function auditLeases(
   { ownWals, losses, pacer }: AuditCase,
   source: ProvenSource,
 ): Promise<void> {
-  const { rows, index, witness } = source;
+  const { rows, schema, index, witness } = source;
   const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
-  if (!wal || !witness || rows.scan('lease')[Symbol.iterator]().next().done) return;
-  const [altered, confirmed] = [new Set<bigint>(), new Set<bigint>()];
-  for (const entry of wal.entries({ after: 0, upTo: index })) {
+  if (!wal || !witness || !schemaTraitsOf(schema).keepsBucketsCurrent) return;
+  const [missing, altered, confirmed] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
+  for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: index })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const grant = v3RequestOf(entry)?.leaseGrant;
-    const row = grant && rows.get('lease', leaseKey(grant.id));
+    const { leaseGrant: grant, leaseRevoke, alarm } = v3RequestOf(entry) ?? {};
+    if (alarm && alarm.alarm !== ALARM_TYPE.none) missing.clear();
+    if (leaseRevoke) missing.delete(leaseRevoke.id);
+    if (!grant || grant.id === 0n || grant.ttl > TTL_MAX) continue;
+    const row = rows.get('lease', leaseKey(grant.id));
+    if (!row && schema.alarms.length === 0) missing.add(grant.id);
     if (!row) continue;
     const ttl = BigInt(leaseMessage.decode(row).ttl);
     const bits = ttl ^ grant.ttl;
     if (bits === 0n || (grant.ttl < ttl && ttl <= RAISED_TTL_MAX)) confirmed.add(grant.id);
     else if ((bits & (bits - 1n)) === 0n) altered.add(grant.id);
   }
-  if ([...altered].some((id) => !confirmed.has(id)))
+  if (missing.size > 0 || [...altered].some((id) => !confirmed.has(id)))
     losses.push({
       kind: 'bucket',
-      message: `${witness.name} has a lease with another TTL than its grant in the WAL`,
+      message: `the leases of ${witness.name} contradict their grants in the WAL`,
     });
 }
 

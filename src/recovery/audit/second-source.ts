@@ -53,10 +53,12 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
   // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
   const newest = wals.some(({ isRestored }) => isRestored) ? backups.at(-1) : undefined;
   const derived = newest && (await deriveFrom(newest.state, audit, { after: 0 }));
-  if (!derived || derived.schema.authRevision !== result.schema.authRevision) return;
-  if (derived.revision === result.revision && newest.state.revision < result.revision)
+  if (!derived) return;
+  // A backup with a lower auth revision is older than the one that was restored.
+  const lead = (derived.schema.authRevision ?? 1) - (result.schema.authRevision ?? 1);
+  if (lead >= 0 && derived.revision === result.revision && newest.state.revision < result.revision)
     await compareDerived(derived, newest.name, audit);
-  else if (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer))
+  else if (lead === 0 && (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer)))
     reportAccess(`${newest.name} with the WAL`, audit);
 }
 

@@ -76,7 +76,11 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
   const isIntact = source!.kind === 'live' ? isTreeIntact : file && !(await findDamage(file, pacer));
   if (!isIntact) return `${name} is damaged: ${witness.damage}`;
   const original = witnesses.databases.find(
-    (other) => !witness.isSealed && other.hasBadDigest && isDeepStrictEqual(other.metas?.live, metas.live),
+    (other) =>
+      !witness.isSealed &&
+      !witness.member &&
+      other.hasBadDigest &&
+      isDeepStrictEqual(other.metas?.live, metas.live),
   );
   const damage =
     witness.damage ??

@@ -116,6 +116,12 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
   const excuse = isExcused ? 'clean-end' : undefined;
   if (verdict === 'CONSISTENT') {
     const later = inputs
+      // A raft snapshot holds no key, and its index means nothing in another history.
+      .map((input) =>
+        input.last.history === newest.history
+          ? input
+          : { ...input, files: input.files.filter(({ kind }) => kind !== 'snapshot') },
+      )
       .flatMap((input) => shownEntries(input, committed))
       .filter((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
     if (later.length === 0) return undefined;
