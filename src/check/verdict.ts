@@ -22,10 +22,13 @@ type Judged = Pick<VerifyReport, 'path' | 'kind' | 'bytes' | 'facts' | 'starts' 
 /** Returns the report of a completed check. */
 export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {
   const verdict = findings.verdict();
+  const hasPages = findings.layers().some(({ layer, status }) => layer === 'pages' && status !== 'skipped');
   return {
     ...rest,
     kind,
     verdict,
+    // etcd can panic on any page, so a start is promised only after the pages were checked.
+    ...(!hasPages && { starts: rest.starts.filter(({ obstacle }) => obstacle !== undefined) }),
     ...(verdict === 'UNCHECKED' && { starts: [] }),
     damageCount: findings.damageCount,
     layers: findings.layers(),

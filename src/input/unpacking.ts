@@ -108,10 +108,14 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const name = chosen(contents, packed, writer.count);
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   const place = join(directory, name);
-  // If a single file was selected, a skipped entry matters only if its name collides with that file's name.
+  // If a single file was selected, a skipped entry matters only if it collides with that file, or may be another database.
   const isFile = statSync(place).isFile();
   const counted = damage.filter(
-    ({ code, where }) => !isFile || (isAll && manifest) || code !== 'bundle.entry' || where.field === name,
+    ({ code, where, affects }) =>
+      !isFile ||
+      (isAll && (manifest || affects === 'format')) ||
+      code !== 'bundle.entry' ||
+      where.field === name,
   );
   const unsupported = counted.find(
     (finding) => finding.code === 'bundle.entry' && finding.affects === 'format',

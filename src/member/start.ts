@@ -71,8 +71,9 @@ function obstacleAt(index: number, directory: Directory): string | undefined {
   }
   if (index > consistentIndex) {
     const received = receivedName(index);
+    const reach = consistentIndex > 0 ? `only reaches ${consistentIndex}` : 'shows no applied entry';
     if (!snapNames.includes(received)) {
-      return `its snapshot is at ${index}, but the database only reaches ${consistentIndex}, and ${received} is missing`;
+      return `its snapshot is at ${index}, but the database ${reach}, and ${received} is missing`;
     }
   }
   if (directory.commit > Math.max(lastIndex, index)) {

@@ -150,19 +150,21 @@ async function isUsable(
   return (await findDisagreement(database, tree, readable)) === undefined;
 }
 
-/** Compares a tree with its own WAL, or else with one that holds its last entry. */
+/** Compares a tree with its own WAL. If there is none, or it has a gap, one that holds its last entry is used too. */
 async function findWalContradiction(
   database: InputDatabase,
   { source, schema }: StateTree,
   { wals, pacer }: ReadableInputs,
 ): Promise<CorruptError | undefined> {
   const index = schema.consistentIndex ?? 0;
-  const witness =
-    database.member?.wal ?? wals.find(({ wal }) => wal.firstIndex <= index && index <= wal.lastIndex);
-  if (!witness || !witness.wal.spans().slice(-1).every(isCertainSpan)) return undefined;
+  const own = database.member?.wal;
+  const other = wals.find((one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex);
   const findings: Finding[] = [];
-  const subject = { file: database.name, rows: new BoltView(source), schema, wal: witness.wal, pacer };
-  await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
+  for (const witness of own && own.wal.spans().length <= 1 ? [own] : [own, other]) {
+    if (!witness?.wal.spans().slice(-1).every(isCertainSpan)) continue;
+    const subject = { file: database.name, rows: new BoltView(source), schema, wal: witness.wal, pacer };
+    await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
+  }
   for (const { where } of findings) if (where.key !== undefined) database.contradictedKeys.add(where.key);
   const found = findings.find((finding) => affectedBy(finding) === 'base');
   return found && new CorruptError(found.code, found.message, { where: found.where });

@@ -14,7 +14,10 @@ test('reports the same WAL findings as a full check', async (t) => {
   const alone = await unchangedTree(directory, () => verifyWal(directory));
   assert.ok(logFindings(alone).length >= 2);
   assert.deepEqual(logFindings(alone), logFindings(whole));
-  assert.deepEqual(alone.starts, whole.starts);
+  assert.deepEqual(
+    alone.starts,
+    whole.starts.filter(({ obstacle }) => obstacle !== undefined),
+  );
   assert.equal(alone.facts['consistentIndex'], 20);
   assert.deepEqual(
     alone.layers.filter(({ status }) => status !== 'skipped').map(({ layer }) => layer),

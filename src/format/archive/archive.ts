@@ -30,6 +30,8 @@ const DEFAULT_LIMITS: ArchiveLimits = { sizeBytesMax: 256 * 2 ** 30, ratioMax: 2
  */
 const RATIO_FREE_BYTES = 2 ** 30;
 
+/** Names of files that are certainly not data of etcd. */
+const TEXT_NAME = /\.(?:json|log|txt|ya?ml)$/;
 const NAME_SHOWN_MAX = 200;
 const quoteName = (name: string): string => JSON.stringify(name.slice(0, NAME_SHOWN_MAX));
 
@@ -169,11 +171,13 @@ export class Archive {
   leaveOut(name: string, problem: string, where: Where, kind?: 'link' | 'unsupported'): void {
     const entryName = normalName(name);
     const field = this.#names.collisionOf(entryName) ?? this.#names.collisionOf(nameWithin(entryName));
-    const isHarmless = kind === 'link' && field === undefined && kindOfPath(entryName) === 'foreign';
+    const mayBeData =
+      kindOfPath(entryName) !== 'foreign' || (kind === 'unsupported' && !TEXT_NAME.test(entryName));
+    const isHarmless = kind !== undefined && field === undefined && !mayBeData;
     this.note({
       code: 'bundle.entry',
       severity: isHarmless ? 'note' : 'lossy',
-      ...(kind === 'unsupported' && { affects: 'format' }),
+      ...(kind === 'unsupported' && !isHarmless && { affects: 'format' }),
       message: `${quoteName(name)} is left out: ${problem}`,
       where: field === undefined ? where : { ...where, field },
     });

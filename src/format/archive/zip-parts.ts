@@ -22,6 +22,7 @@ const DEFLATED = 8;
 const FILE_TYPE = 0o170000;
 const REGULAR_FILE = 0o100000;
 const DIRECTORY = 0o040000;
+const SYMBOLIC_LINK = 0o120000;
 
 /** The message of yauzl for a missing central directory. */
 const NO_DIRECTORY = /^End of central directory record signature not found/;
@@ -57,7 +58,8 @@ export async function* zipParts(source: Extent, archive: Archive, pace: Pace): A
       );
       const refusal = problemOf(entry, name);
       const where = { offset: entry.relativeOffsetOfLocalHeader };
-      if (refusal !== undefined) archive.leaveOut(name, refusal, where);
+      if (refusal !== undefined)
+        archive.leaveOut(name, refusal, where, isLink(entry, name) ? 'link' : undefined);
       else if (!name.endsWith('/')) {
         const part = await partOf(entry, { name: normalName(name), zip, source, archive, pace });
         if (archive.admit({ name, partName: part.name }, where)) yield part;
@@ -143,6 +145,10 @@ function problemOf(entry: Yauzl.Entry, name: string): string | undefined {
   if (entry.compressionMethod !== STORED && entry.compressionMethod !== DEFLATED)
     return `it is compressed by method ${entry.compressionMethod}; unpack the file first`;
   return normalName(name) === '' ? 'it has no name' : undefined;
+}
+
+function isLink({ externalFileAttributes }: Yauzl.Entry, name: string): boolean {
+  return ((externalFileAttributes >>> 16) & FILE_TYPE) === SYMBOLIC_LINK && problemOfName(name) === undefined;
 }
 
 interface Place {

@@ -64,7 +64,11 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const input = opened?.files ?? recognise(path, { walDir });
   const pacer = new Pacer({ signal: context.signal });
   const state = existsSync(input.database) ? readSchemaLeniently(input.database) : undefined;
-  const { files, log } = await chooseFiles(input, state?.consistentIndex, pacer);
+  const { files, log } = await chooseFiles(
+    input,
+    { ...options, consistentIndex: state?.consistentIndex },
+    pacer,
+  );
   // Large files are hashed on another thread while the check runs.
   const hashing = new Hashing(files, cuts);
   try {
@@ -116,7 +120,7 @@ type ChosenFile = Pick<HashedPart, 'name' | 'path'>;
 /** Returns the files in bundle order: database, snapshots, WAL. */
 async function chooseFiles(
   { kind, database, memberDir, walDir }: InputPaths,
-  consistentIndex: number | undefined,
+  { consistentIndex, acceptsDamage }: { consistentIndex: number | undefined; acceptsDamage: boolean },
   pacer: Pacer,
 ): Promise<{ files: ChosenFile[]; log: WalSummary | undefined }> {
   const first = { name: kind === 'backup' ? 'snapshot.db' : 'member/snap/db', path: database };
@@ -124,7 +128,9 @@ async function chooseFiles(
   const snapDir = join(memberDir, 'snap');
   const { segments } = existsSync(walDir) ? listSegments(walDir) : { segments: [] };
   const all = await summarizeWal(segments, pacer);
-  const chosen = chooseMemberFiles({ snapDir, segments, log: all, consistentIndex });
+  const needed = chooseMemberFiles({ snapDir, segments, log: all, consistentIndex });
+  // An old segment may hold the only intact copy of a key.
+  const chosen = acceptsDamage ? { ...needed, segments } : needed;
   const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
   const files = [
     first,

@@ -30,7 +30,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
       kind: 'later-writes',
       message: `writes after revision ${result.revision} may be lost: ${reason}`,
     });
-  const endLosses = new Map(wals.map((one) => [one, findEndLoss(one, audit)]));
+  const endLosses = new Map(wals.map((one) => [one, findEndLoss(one, audit, isProven)]));
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
   const ends = intact.filter(({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index);
@@ -159,12 +159,13 @@ async function replayMember(
 function findEndLoss(
   { wal, member, endLoss, isDamaged }: WalWitness,
   { witnesses }: AuditCase,
+  isProven: boolean,
 ): string | undefined {
   const databases = witnesses.databases.filter(
     (database) => member !== undefined && database.member === member,
   );
   if (endLoss !== undefined) return endLoss;
-  if (databases.some(({ index, damage }) => damage === undefined && index > wal.lastIndex))
+  if (databases.some(({ index, damage }) => (damage === undefined || !isProven) && index > wal.lastIndex))
     return 'ends before its database';
   const isRestIntact =
     !isDamaged && databases.length > 0 && databases.every(({ damage }) => damage === undefined);
