@@ -42,7 +42,7 @@ const FIXED_TRIES: Record<number, number[]> = {
   22: [1506, 1565, 1576, 2229, 2873, 2940],
   23: [223, 1770, 2174, 2291, 2310, 2568],
   24: [152, 1994, 2280, 2827],
-  25: [824, 1461, 3334],
+  25: [824, 1461, 3334, 5776, 5808, 5962],
 };
 
 for (const [seed, numbers] of ONLY_TRY === undefined ? Object.entries(FIXED_TRIES) : []) {

@@ -131,8 +131,6 @@ async function findAltered(
   const resembling = new Set<string>();
   /** The records whose key may be damaged, by the key of the put. That key must be missing, and not written again. */
   const renamed = new Map<string, string>();
-  // The revisions above the compaction were compared with their entries already.
-  const comparedAbove = span.termAt(source.index) === undefined ? Infinity : source.compactRevision;
   for (const write of putsIn(span, source.index)) {
     const { put, index } = write;
     const name = latin1(put.key);
@@ -148,7 +146,6 @@ async function findAltered(
         isDistinctive &&
         (damageBetween(put.value, value) || hasStalePage(put.value, value));
       if (isDamaged) resembling.add(name);
-      if (record.revision > comparedAbove) continue;
       const isInSpan = first < record.revision && record.revision <= last;
       const fits =
         isDistinctive && fitsRecord(write, { lease, createRevision, modRevision: record.revision });

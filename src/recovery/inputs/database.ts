@@ -146,13 +146,15 @@ export class InputDatabase {
       this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
   }
 
-  /** A member's WAL shows lost writes. Without one, only later records in other pages can. */
+  /** A WAL that holds the last entry shows lost writes. Without one, only later records in other pages can. */
   async #findStaleEnd(pacer: Pacer): Promise<ToolError | undefined> {
-    if (this.member?.wal || !this.live || !endsBeforeCompaction(this.lenient)) return undefined;
-    const isStale = (await this.lastPosition(pacer)).revision > this.live.revision;
-    return isStale
-      ? new CorruptError('agreement.lost-write', 'its records end before its compaction')
-      : undefined;
+    const { live } = this;
+    const wal = this.member?.wal?.wal;
+    if (!live || !(wal ? (live.index ?? 0) > wal.lastIndex : endsBeforeCompaction(this.lenient)))
+      return undefined;
+    const isStale = (await this.lastPosition(pacer)).revision > live.revision;
+    const problem = wal ? 'other pages hold later records' : 'its records end before its compaction';
+    return isStale ? new CorruptError('agreement.lost-write', problem) : undefined;
   }
 
   async #findMisplacedMeta(pacer: Pacer): Promise<void> {
