@@ -51,7 +51,8 @@ export class Contents {
   /** Records a file. `head` is its first bytes, as `isDatabase` expects them. */
   add(name: string, head: Uint8Array): void {
     this.#names.add(name);
-    const directory = directoryOf(name);
+    const isData = isDatabase(head) || kindOfPath(name) === 'segment';
+    const directory = (isData ? dataDirAround(name) : undefined) ?? directoryOf(name);
     const wanted = this.#wantedPart(name);
     const found = directory ?? name;
     // If the path names one file of a member, select only that file.
@@ -117,11 +118,14 @@ export class Contents {
   }
 }
 
+/** Returns the data directory around a file of `member`. Copies and leftovers such as `wal.tmp` are not inputs. */
+function dataDirAround(name: string): string | undefined {
+  const found = /^(?:(.*)\/)?member\/(?:snap|wal|wal\.[^/]*)\/[^/]+$/.exec(name);
+  return found ? (found[1] ?? '.') : undefined;
+}
+
 /** Returns the data or WAL directory that contains a file. `.` is the archive's root. */
 function directoryOf(name: string): string | undefined {
-  // Leftovers and copies inside a member, such as `wal.tmp` and `db.bak`, are not inputs of their own.
-  const [, dataDir] = /^(?:(.*)\/)?member\/(?:snap|wal|wal\.[^/]*)\/[^/]+$/.exec(name) ?? [null, null];
-  if (dataDir !== null) return dataDir ?? '.';
   if (kindOfPath(name) === 'foreign' && !isLevelFile(name)) return undefined;
   let directory = dirname(name);
   if (isLevelFile(name) && basename(directory) === 'db') directory = dirname(directory);

@@ -150,7 +150,6 @@ describe('other files in the WAL directory', () => {
       [/^note log\.leftover: .*\.broken was set aside by a repair/],
     ],
     ['readme.txt', [/^note wal\.name: readme\.txt is not an etcd file/]],
-    ['0000000000000001-14.wal', [/^note wal\.name/]],
   ];
   for (const [name, expected] of names) {
     test(name, async (t) => {
@@ -328,3 +327,11 @@ for (const name of ['proxy/cluster', 'member/snap/db.tmp.1/rest']) {
     assert.deepEqual([verdict, starts.filter(({ obstacle }) => !obstacle)], ['DAMAGED', []]);
   });
 }
+
+test('reports a name that etcd also reads as that of a segment', async (t) => {
+  for (const name of ['0000000000000001-14.wal', '0000000000000000-0000000000000000.wal.1.wal']) {
+    const { directory, member } = plant(t);
+    writeFileSync(join(member, 'wal', name), 'some bytes');
+    assertLog(await verifyDirectory(directory), [/^lossy wal\.name: etcd would read/]);
+  }
+});

@@ -112,5 +112,5 @@ describeCases('the database', [
     { consistentIndex: 20, snapNames: ['0000000000000015.snap.db'] },
     21,
   ],
-  ['without any applied entry', { consistentIndex: undefined }, /the database only reaches 0/],
+  ['without any applied entry', { consistentIndex: undefined }, /the database shows no applied entry/],
 ]);
