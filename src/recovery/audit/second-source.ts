@@ -21,7 +21,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AuditCase } from './case.ts';
-import { isFromStart, type Link, linkEntries, type ProvenSource, replayLinks } from './source.ts';
+import { isFromStart, type EntryLink, linkEntries, type ProvenSource, replayLinks } from './source.ts';
 
 const NOTHING = new Uint8Array();
 const EMPTY_NAME = 'an empty database';
@@ -33,7 +33,10 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
   if (wals.some(isFromStart)) {
     const empty = new BoltView(emptyDatabase(EMPTY_NAME, dataVersionOf(result.schema, wals[0])).source);
     const derived = await deriveFrom(placeState(empty, EMPTY_NAME), audit, { after: 0, skipsKeys: true });
-    if (derived && !(await hasSameAccess(derived, audit))) return reportAccess('the WAL', audit);
+    // The right to revoke a lease depends on its keys, which this replay lacks.
+    const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
+    if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
+      return reportAccess('the WAL', audit);
   }
   const backups = witnesses.databases
     .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
@@ -85,8 +88,10 @@ function reportAccess(name: string, { losses }: AuditCase): void {
 export async function hasSameAccess(
   { rows, schema }: PlacedState,
   { result, pacer }: AuditCase,
+  { skipsLeases = false } = {},
 ): Promise<boolean> {
-  const difference = await findDifferentRow(result.rows, rows, ['lease', ...ACCOUNT_BUCKETS], pacer);
+  const buckets = skipsLeases ? ACCOUNT_BUCKETS : (['lease', ...ACCOUNT_BUCKETS] as const);
+  const difference = await findDifferentRow(result.rows, rows, buckets, pacer);
   return difference === undefined && schema.isAuthEnabled === result.schema.isAuthEnabled;
 }
 
@@ -114,7 +119,7 @@ export async function deriveFrom(
   return isCertain ? placeState(replayed.rows, 'the replay') : undefined;
 }
 
-function withoutKeys(link: Link): Link {
+function withoutKeys(link: EntryLink): EntryLink {
   function* entries(): Generator<WalEntry> {
     for (const entry of link.span.entries(link))
       yield (writeIn(entry) ?? REVOCATION) === REVOCATION ? entry : { ...entry, data: NOTHING };

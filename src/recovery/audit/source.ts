@@ -33,7 +33,7 @@ export interface ProvenSource extends PlacedState {
 }
 
 /** Consecutive entries of one WAL, in `(after, upTo]`. */
-export interface Link extends EntryRange {
+export interface EntryLink extends EntryRange {
   span: EntrySpan;
   owner: WalWitness;
 }
@@ -147,7 +147,7 @@ export function linkEntries(
   after: number,
   result: Pick<PlacedState, 'index' | 'term'>,
   { ownWals }: AuditCase,
-): Link[] | undefined {
+): EntryLink[] | undefined {
   const spans = [...ownWals].flatMap((owner) =>
     owner.wal
       .spans()
@@ -156,7 +156,7 @@ export function linkEntries(
   );
   const lastTerm = ({ span }: (typeof spans)[number]): number => span.termAt(span.lastIndex)!;
   spans.sort((a, b) => lastTerm(b) - lastTerm(a) || a.span.firstIndex - b.span.firstIndex);
-  const links: Link[] = [];
+  const links: EntryLink[] = [];
   for (let upTo = result.index; upTo > after; upTo = links[0]!.after) {
     const nextTerm = links[0]?.span.termAt(upTo + 1);
     const fits = ({ span, owner }: (typeof spans)[number]): boolean => {
@@ -176,7 +176,11 @@ export function linkEntries(
   return result.index < after ? undefined : links;
 }
 
-function findObstacle(links: readonly Link[], source: ProvenSource, audit: AuditCase): string | undefined {
+function findObstacle(
+  links: readonly EntryLink[],
+  source: ProvenSource,
+  audit: AuditCase,
+): string | undefined {
   const [first] = links;
   if (!first) return undefined;
   const { index, term } = source;
@@ -194,7 +198,7 @@ function findObstacle(links: readonly Link[], source: ProvenSource, audit: Audit
 }
 
 /** Returns whether the last write of the link is committed, or is certain to be as soon as the cluster runs. */
-function isCommitted({ span, after, upTo }: Link, { result, witnesses, ownWals }: AuditCase): boolean {
+function isCommitted({ span, after, upTo }: EntryLink, { result, witnesses, ownWals }: AuditCase): boolean {
   const term = span.termAt(upTo)!;
   const agreed = (other: EntrySpan, index: number): number =>
     other.termAt(Math.min(index, upTo)) === span.termAt(Math.min(index, upTo)) ? Math.min(index, upTo) : 0;
@@ -233,7 +237,7 @@ export function isMajority(wals: readonly WalWitness[], { members }: SchemaState
 
 /** Returns the first difference between the result and the audit's own replay. */
 async function replayAndCompare(
-  links: readonly Link[],
+  links: readonly EntryLink[],
   source: ProvenSource,
   audit: AuditCase,
 ): Promise<string | undefined> {
@@ -271,7 +275,7 @@ async function isRejectionConfirmed(source: ProvenSource, audit: AuditCase): Pro
 
 /** Returns undefined if an entry does not decode. */
 export async function replayLinks(
-  links: readonly Link[],
+  links: readonly EntryLink[],
   source: PlacedState,
   { claim, pacer }: AuditCase,
   keepsTxnReads: boolean,
