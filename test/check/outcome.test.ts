@@ -13,6 +13,7 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto
 import { ALARM_ACTION, ALARM_TYPE, txnRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
+import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import {
   buildDatabase,
@@ -24,7 +25,7 @@ import {
   sealed,
   text,
 } from '../store/database-builder.ts';
-import { readFixture } from '../support/fixtures.ts';
+import { readFixture, memberDir } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
@@ -181,4 +182,13 @@ test('says how many values no checksum covers', async (t) => {
   assert.match(summaryOf(await check(fileOf(t, DATABASE))), /no checksum covers 1 of 1 live value\n/);
   for (const path of [fileOf(t, sealed(DATABASE)), plant(t).directory])
     assert.equal((await check(path)).facts.valuesWithoutChecksum, 0);
+});
+
+test('points from the database of a member to its directory, whose WAL can hold later writes', async (t) => {
+  const member = memberDir('3.6');
+  const database = join(member, 'snap', 'db');
+  assert.deepEqual((await verify(database)).next.step, { kind: 'check-member', path: member });
+  const options = { target: { dataDir: join(scratch(t), 'data') }, isHashCheckSkipped: true, isDryRun: true };
+  const { warnings } = await restoreSnapshot(database, options, plainContext());
+  assert.match(warnings.join(), /lacks any writes that only the WAL holds/);
 });

@@ -53,7 +53,7 @@ function planOf(input: OpenedInput, target: DefragTarget): { path: string; outpu
   if (input.isFile && input.kind !== 'backup' && input.isLocked()) throw runningMember(path);
   if (input.isDirectory && path !== input.path)
     input.context.notice?.(
-      `${input.name}: the copy lacks the writes that only the WAL holds; save --data-dir applies them`,
+      `${input.name}: the copy lacks any writes that only the WAL holds; save --data-dir applies them`,
     );
   return { path, output: target.output };
 }

@@ -140,7 +140,7 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
     const memberDir = memberAround(path);
     if (memberDir !== undefined)
       report.warnings.push(
-        `the result lacks the writes that only the WAL holds; restore ${memberDir} to include them`,
+        `the result lacks any writes that only the WAL holds; restore ${memberDir} to include them`,
       );
     return report;
   } catch (error) {

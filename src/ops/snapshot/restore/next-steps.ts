@@ -91,15 +91,15 @@ export function nextStepsOf(restored: Restored): NextStep[] {
       { text: 'copy each directory to its host, and make the user of etcd its owner', commands: copies },
     );
   } else {
-    const text = 'if a service starts etcd, move its data directory away and this one in its place';
+    const text = 'if a service starts etcd, move its data directory away, and put the restored one there';
     steps.push({ text, commands: [] });
     const others = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
     if (others.length > 0)
       steps.push({ text: `restore the same input on the hosts of ${others.join(', ')}`, commands: [] });
   }
   const walText = locals.some(hasSeparateWal)
-    ? 'the service needs this --wal-dir, or move its WAL directory away and this one in its place'
-    : 'if the service has a --wal-dir, move that directory away and member/wal in its place';
+    ? 'if the service has another --wal-dir, move that directory away, and put the restored WAL there'
+    : 'if the service has a --wal-dir, move that directory away, and put member/wal there';
   steps.push({ text: walText, commands: [] });
   const commands = locals.map((member) => startCommand(member, restored));
   const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
