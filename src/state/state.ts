@@ -27,8 +27,7 @@ import type { BackendView } from '../store/backend/backend.ts';
 import {
   assertHasRoot,
   assertUnchanged,
-  checkBucketsExist,
-  isEtcdDatabase,
+  checkLostBuckets,
   type Database,
   openDatabase,
   startDigest,
@@ -267,8 +266,7 @@ async function openState(
   context: Context,
 ): Promise<State> {
   assertHasRoot(database.source, damage.add);
-  const bolt = new BoltFile(database.source, { report: () => {} });
-  if (isEtcdDatabase(bolt)) checkBucketsExist(bolt, damage.add);
+  checkLostBuckets(new BoltFile(database.source, { report: () => {} }), damage.add);
   const file = new LenientView(database.source, damage.add);
   const log = base && (await withLog(base, file, { path, damage }, context));
   const stored = log?.rows ?? file;

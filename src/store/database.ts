@@ -118,7 +118,8 @@ export function checkBucketsExist(bolt: BoltFile, report: FindingSink): void {
   }
 }
 
-/** Returns whether the file has most of etcd's buckets. The bbolt file of another program lacks them without damage. */
-export function isEtcdDatabase(bolt: BoltFile): boolean {
-  return BUCKETS.filter((name) => bolt.bucket(name)).length > BUCKETS.length / 2;
+/** Like {@link checkBucketsExist}, but accepts the bbolt file of another program, which lacks most of the buckets. */
+export function checkLostBuckets(bolt: BoltFile, report: FindingSink): void {
+  if (BUCKETS.filter((name) => bolt.bucket(name)).length > BUCKETS.length / 2)
+    checkBucketsExist(bolt, report);
 }

@@ -17,8 +17,7 @@ import { openInput, type OpenedInput } from '../../input/input.ts';
 import { hashLeaf } from '../../store/database-hash.ts';
 import {
   assertUnchanged,
-  checkBucketsExist,
-  isEtcdDatabase,
+  checkLostBuckets,
   type Database,
   openDatabase,
   startDigest,
@@ -67,7 +66,7 @@ async function statusOf(input: OpenedInput): Promise<StatusReport> {
   using database = openDatabase(input.database, add);
   using digest = startDigest(database);
   const report = await summarise(database, context);
-  if (errorCount === 0 && isEtcdDatabase(database.bolt)) checkBucketsExist(database.bolt, add);
+  if (errorCount === 0) checkLostBuckets(database.bolt, add);
   assertUnchanged(database);
   if (errorCount > 0) throw integrityError(database, errors, errorCount);
   checkSize(database, ({ message }) => context.log.warn({ path }, message));

@@ -3,7 +3,7 @@ import { encodeString } from '../../bytes/text/go-text.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
-import { leaseKey } from '../../store/apply/leases.ts';
+import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AuditCase } from './case.ts';
 import type { ProvenSource } from './source.ts';
@@ -37,8 +37,6 @@ export async function auditAccounts(audit: AuditCase, source: ProvenSource): Pro
 
 /** Longest TTL to which etcd raises a short one, in seconds: one and a half of its longest election timeout. */
 const RAISED_TTL_MAX = 75n;
-/** Longest TTL that etcd grants, in seconds. */
-const TTL_MAX = 9_000_000_000n;
 
 /**
  * Records a loss for a lease that is missing after its grant, or whose TTL differs in one bit from that of its grant. A

@@ -2,8 +2,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Loss } from '../../state/losses.ts';
 import { lastWritesOf, leadsTo, rowsAt, shareMember } from '../../state/shared-history.ts';
@@ -240,7 +242,9 @@ async function findAccessDifference(state: PlacedState, audit: AuditCase): Promi
   const lead = (state.schema.authRevision ?? 1) - (result.schema.authRevision ?? 1);
   if (lead === 0 && (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)))
     return 'other users or roles';
-  if (claim.until || state.revision !== result.revision) return undefined;
+  if (claim.until) return undefined;
+  if (hasOtherTtl(state, audit)) return 'a lease with another TTL';
+  if (state.revision !== result.revision) return undefined;
   if (lead > 0) return 'later users or roles';
   // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
   const isOrdered =
@@ -248,10 +252,22 @@ async function findAccessDifference(state: PlacedState, audit: AuditCase): Promi
   if (isOrdered || !shareMember(state.schema, result.schema) || (await hasSameAccess(state, audit)))
     return undefined;
   // The member may have been restored from this state, and have numbered its entries anew.
-  const restored = isRestored(audit)
-    ? await deriveFrom(state, audit, { after: 0, skipsKeys: true })
-    : undefined;
+  const restored = isRestored(audit) ? await deriveFrom(state, audit, { after: 0 }) : undefined;
   return restored && (await hasSameAccess(restored, audit)) ? undefined : 'other leases, users or roles';
+}
+
+/** Returns whether a lease has changed its TTL since an earlier state, although the WAL has not granted it again. */
+function hasOtherTtl({ rows, index }: PlacedState, { result, ownWals }: AuditCase): boolean {
+  const changed = new Set<bigint>();
+  for (const { key, value } of rows.scan('lease')) {
+    const [{ id, ttl }, later] = [leaseMessage.decode(value), result.rows.get('lease', key)];
+    if (later && leaseMessage.decode(later).ttl !== ttl) changed.add(id);
+  }
+  const wal =
+    changed.size > 0 ? [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal : undefined;
+  for (const entry of wal?.entries({ after: index, upTo: result.index }) ?? [])
+    changed.delete(v3RequestOf(entry)?.leaseGrant?.id ?? 0n);
+  return wal !== undefined && changed.size > 0;
 }
 
 /** Returns whether the database is of the result's history, but contradicts an entry with a valid CRC. */

@@ -17,22 +17,27 @@ import { lastWritesOf, leadsTo, shareMember, writeIn } from '../../state/shared-
 import { REVOCATION } from '../../check/agreement/writes.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { emptyDatabase } from '../../store/empty-database.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AuditCase } from './case.ts';
-import { isFromStart, type EntryLink, linkEntries, type ProvenSource, replayLinks } from './source.ts';
+import {
+  emptyState,
+  isFromStart,
+  type EntryLink,
+  linkEntries,
+  type ProvenSource,
+  replayLinks,
+} from './source.ts';
 
 const NOTHING = new Uint8Array();
-const EMPTY_NAME = 'an empty database';
 
 /** Records a loss if another derivation differs from the result. */
 export async function auditSecondSource(audit: AuditCase, source: ProvenSource): Promise<void> {
   const { witnesses, result, ownWals } = audit;
   const wals = [...ownWals].map(({ wal }) => wal);
   if (wals.some(isFromStart)) {
-    const empty = new BoltView(emptyDatabase(EMPTY_NAME, dataVersionOf(result.schema, wals[0])).source);
-    const derived = await deriveFrom(placeState(empty, EMPTY_NAME), audit, { after: 0, skipsKeys: true });
+    const empty = emptyState(dataVersionOf(result.schema, wals[0]));
+    const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys: true });
     // The right to revoke a lease depends on its keys, which this replay lacks.
     const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))

@@ -22,6 +22,7 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
+import type { Version } from '../../store/versions.ts';
 import { type AuditCase, findContradiction } from './case.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
@@ -61,13 +62,16 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
   return void audit.losses.push({ kind: 'unproven', message });
 }
 
+/** Returns the state before the first entry. */
+export function emptyState(version: Version): PlacedState {
+  return placeState(new BoltView(emptyDatabase(EMPTY_NAME, version).source), EMPTY_NAME);
+}
+
 /** Returns the source, or the reason why there is none. */
 async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promise<ProvenSource | string> {
   const { source } = claim;
   if (source?.kind === 'empty') {
-    const version = dataVersionOf(result.schema, witnesses.wals[0]?.wal);
-    const rows = new BoltView(emptyDatabase(EMPTY_NAME, version).source);
-    return { ...placeState(rows, EMPTY_NAME), witness: undefined };
+    return { ...emptyState(dataVersionOf(result.schema, witnesses.wals[0]?.wal)), witness: undefined };
   }
   const witness = witnesses.databases.find(({ name }) => name === source?.path);
   if (!witness?.metas) return 'the result has no undamaged source';

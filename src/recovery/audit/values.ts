@@ -157,7 +157,10 @@ async function findAltered(
   }
   const live = renamed.size > 0 ? await MvccStore.open(new Overlay(source.rows), pacer) : undefined;
   for (const [key, damaged] of renamed) if (!live!.has(fromLatin1(key))) altered.add(key).add(damaged);
-  for (const key of inherited) altered[resembling.has(key) ? 'add' : 'delete'](key);
+  for (const key of inherited) {
+    if (resembling.has(key)) altered.add(key);
+    else altered.delete(key);
+  }
   return altered;
 }
 
