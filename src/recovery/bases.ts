@@ -7,6 +7,7 @@ import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } 
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { isCertainSpan } from '../member/effective-wal.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
+import { findAnchors } from '../state/rebuild/anchors.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
@@ -57,15 +58,17 @@ export interface ReadableInputs {
 
 /** Number of other databases with which a base is compared. */
 const COMPARED_MAX = 2;
+/** Number of common writes that tie a backup to a WAL. A client may have repeated a single one after a restore. */
+const ANCHORS_MIN = 2;
 
 /** Returns the candidates from the newest to the oldest. For one member, the order is that of `state/base.ts`. */
-export function listCandidates(readable: ReadableInputs): BaseCandidate[] {
+export async function listCandidates(readable: ReadableInputs): Promise<BaseCandidate[]> {
   const { databases, wals, wal, version } = readable;
-  const candidates = databases.flatMap((database) =>
-    [database.live, database.older].flatMap((tree) =>
-      tree?.index === undefined || tree.isOpenEnded ? [] : candidateOf(database, tree, readable),
-    ),
-  );
+  const candidates: BaseCandidate[] = [];
+  for (const database of databases)
+    for (const tree of [database.live, database.older])
+      if (tree?.index !== undefined && !tree.isOpenEnded)
+        candidates.push(await candidateOf(database, tree, readable));
   candidates.sort((a, b) => b.revision - a.revision || b.point.index - a.point.index);
   // Its directory ties a member's database to the WAL, so it is the better base if the WAL leads as far.
   const [newest] = candidates;
@@ -92,9 +95,13 @@ export function emptyBase(path: string, version: Version): RecoveryBase & { poin
   return { ...state, kind: 'empty database', path, rows, losses: [] };
 }
 
-function candidateOf(database: InputDatabase, tree: StateTree, readable: ReadableInputs): BaseCandidate {
+async function candidateOf(
+  database: InputDatabase,
+  tree: StateTree,
+  readable: ReadableInputs,
+): Promise<BaseCandidate> {
   const { revision, compactRevision, schema } = tree;
-  const isRestoredFrom = isRestoreSource(database, tree, readable);
+  const isRestoredFrom = await isRestoreSource(database, tree, readable);
   const point = isRestoredFrom ? { index: 0, term: undefined } : { index: tree.index!, term: schema.term };
   const state = { point, revision, compactRevision };
   const open = async (): Promise<RecoveryBase | undefined> => {
@@ -242,16 +249,21 @@ async function compareRecords(
 }
 
 /** Returns whether the WAL's member was restored and has lost its database, and this backup is from before that. */
-function isRestoreSource(
+async function isRestoreSource(
   { member }: InputDatabase,
   { source, schema, revision }: StateTree,
-  { databases, wals, wal }: ReadableInputs,
-): boolean {
+  { databases, wals, wal, pacer }: ReadableInputs,
+): Promise<boolean> {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
   const restored = wals.find((one) => one.wal.isRestored && one.wal.firstIndex === 1)?.wal;
   if (member || !restored || databases.some((one) => one.member && one.live)) return false;
-  if (isForeignWal({ schema, wal: restored }) || point.index > wal.lastIndex || wal.contradicts(point))
-    return true;
+  if (isForeignWal({ schema, wal: restored }) || wal.contradicts(point)) return true;
+  if (point.index > wal.lastIndex) {
+    // A backup that holds writes of the WAL is later than the restore.
+    const entries = restored.entries({ after: 0, upTo: Infinity });
+    const anchors = await findAnchors(new BoltView(source), entries, pacer).catch(ignoreDamage);
+    return (anchors?.length ?? 0) < ANCHORS_MIN;
+  }
   // The restored cluster may have reached the same index in the same term.
   const lastWrites = lastWritesOf(new BoltView(source), revision);
   return lastWrites.length > 0 && !wals.some((one) => leadsTo(one.wal, lastWrites, point));
@@ -291,7 +303,9 @@ export async function findForeignWal({
     const isNewer = memberTree?.isOpenEnded === false && live.revision > memberTree.revision;
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
-    if (!member && isRenumbered && (await database.check(pacer)))
+    const isOnWal = (): boolean =>
+      leadsTo(wal, lastWritesOf(new BoltView(live.source), live.revision), { ...live, term: schema.term });
+    if (!member && isRenumbered && !isOnWal() && (await database.check(pacer)))
       return differentHistories(name, wals[0]!.path);
     if (!isForeignWal({ schema, wal })) continue;
     const hasSuccessor = databases.some(

@@ -72,7 +72,8 @@ export async function planRecovery(
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
-  const [earlier] = derived.filter(({ origin }) => !isEdited(origin)).sort(byOrigin);
+  const hasOwnHistory = wals.length > 0 || databases.some(({ live }) => live);
+  const [earlier] = derived.filter(({ origin }) => !isEdited(origin) || !hasOwnHistory).sort(byOrigin);
   const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
       const isEmpty =
@@ -207,7 +208,7 @@ async function startPlanning(
   const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepsTail = false } = options;
-  return { ...readable, candidates: listCandidates(readable), targetVersion, keepsTail, derived };
+  return { ...readable, candidates: await listCandidates(readable), targetVersion, keepsTail, derived };
 }
 
 /** Finds a deletion or a time in the newest state. If that is compacted, searches the histories of older states. */
@@ -281,8 +282,7 @@ async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | un
   // A state whose last entry is unknown may lie past the goal.
   if (salvaged && !salvaged.isAtGoal && !salvaged.point && goal.index < Infinity) return exact;
   if (!salvaged || !exact) return salvaged ?? exact;
-  const lead = salvaged.revision - exact.revision || (salvaged.point?.index ?? 0) - (exact.point?.index ?? 0);
-  if (lead <= 0) return exact;
+  if (!isFurther(salvaged, exact)) return exact;
   // The tree of an uncertain root may lack records without a sign of damage.
   const isCertain = salvaged.salvaged!.isTied && planning.databases[0]!.isRootCertain;
   const isTied = isCertain || exact.base.path === salvaged.base.path;
@@ -298,6 +298,7 @@ async function mayBeLater(
   const { name, live, isRootCertain } = database;
   if (name === base.path && base.kind !== 'older meta page' && isRootCertain) return false;
   if (live && live.revision > revision) return true;
+  if (database.endsBeforeWal && name === base.path) return true;
   const hasLaterEntry = (live?.index ?? Infinity) > (point?.index ?? 0);
   if (isRootCertain && !database.damage && (!hasLaterEntry || (await database.check(pacer)))) return false;
   const last = await database.lastPosition(pacer);
@@ -316,9 +317,13 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
     const base = await candidate.open();
     const attempt = base && (await replayTo(base, job));
     if (attempt?.isAtGoal) return attempt;
-    if (attempt && attempt.revision > (best?.revision ?? 0)) best = attempt;
+    if (attempt && (!best || isFurther(attempt, best))) best = attempt;
   }
   return best;
+}
+
+function isFurther(a: Replayed, b: Replayed): boolean {
+  return (a.revision - b.revision || (a.point?.index ?? 0) - (b.point?.index ?? 0)) > 0;
 }
 
 /** Returns whether a state does not lie on the WAL. Its consistent index may be damaged. */

@@ -2,7 +2,7 @@
 import type { Source } from '../bytes/disk/source.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
-import { eachPage, type PagedFile } from '../format/bolt/page-scan.ts';
+import { eachPage, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
 import type { Page } from '../format/bolt/page.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
@@ -30,15 +30,17 @@ export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
   return last;
 }
 
-/** Calls `visit` for each intact put that lies within one page, free or not, until it returns false. */
+/** Calls `visit` for each intact put in a leaf, free or not, until it returns false. */
 export async function scanPuts(
   file: PagedFile,
   visit: (row: Pair, revision: number) => boolean,
 ): Promise<void> {
   const record = new RecordView();
   let isWanted = true;
-  await eachPage(file, undefined, (page) => {
-    for (let i = 0; isWanted && isReadableLeaf(page) && i < page.count; i++) {
+  await eachPage(file, undefined, (first) => {
+    if (!isWanted || !isReadableLeaf(first)) return;
+    const page = withOverflow(first, first.count, file);
+    for (let i = 0; isWanted && i < first.count; i++) {
       const { bytes } = page;
       const valueStart = page.keyStart(i) + page.keySize(i);
       const valueEnd = valueStart + page.valueSize(i);

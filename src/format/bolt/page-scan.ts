@@ -1,7 +1,14 @@
 /** Reads the pages of a file in file order, without meta pages or parents. Free pages are included. */
 import { readAt, type Source } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { ELEMENT_SIZE, FIRST_DATA_PAGE, HEADER_SIZE, PAGE_SIZE_MAX, PAGE_SIZE_MIN } from './layout.ts';
+import {
+  ELEMENT_SIZE,
+  FIRST_DATA_PAGE,
+  HEADER_SIZE,
+  LONG_PAGE_SIZE_MAX,
+  PAGE_SIZE_MAX,
+  PAGE_SIZE_MIN,
+} from './layout.ts';
 import { Page } from './page.ts';
 
 const DEFAULT_PAGE_SIZE = 4096;
@@ -31,7 +38,7 @@ export function guessPageSize(source: Source): number {
   return best.pageSize;
 }
 
-export function hasOwnId(bytes: Uint8Array, at: number, id: number): boolean {
+function hasOwnId(bytes: Uint8Array, at: number, id: number): boolean {
   return new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(at, true) === BigInt(id);
 }
 
@@ -61,4 +68,33 @@ export async function eachPage(
     }
     if (pacer.isDue()) await pacer.yieldIfDue(end * pageSize, source.size);
   }
+}
+
+/** Returns the page with the overflow pages that its elements need, as far as the file has them. */
+export function withOverflow(page: Page, count: number, { source, pageSize }: PagedFile): Page {
+  const last = Math.min(count, Math.floor((page.size - HEADER_SIZE) / ELEMENT_SIZE)) - 1;
+  const elementsEnd = page.keyStart(last) - page.start + page.keySize(last) + page.valueSize(last);
+  const wanted = Math.max(Math.ceil(elementsEnd / pageSize), page.overflow + 1) * pageSize;
+  if (wanted <= pageSize) return page;
+  // A damaged size must not cause a huge read. The next page header ends the leaf anyway.
+  const sizeMax = Math.min(wanted, source.size - page.offset, LONG_PAGE_SIZE_MAX);
+  const isSizeCertain = Math.ceil(elementsEnd / pageSize) === page.overflow + 1;
+  let size = isSizeCertain ? sizeMax : pageSize;
+  while (size + HEADER_SIZE <= sizeMax && !isPageStart(source, page.offset + size, pageSize))
+    size += pageSize;
+  size = Math.min(size, sizeMax);
+  const bytes = new Uint8Array(Math.ceil(size / 8) * 8);
+  source.readInto(page.offset, bytes.subarray(0, size));
+  // An overflow page with a header of its own is stale or reused, and counts as zeroed.
+  for (let at = pageSize; at + HEADER_SIZE <= size; at += pageSize)
+    if (hasOwnId(bytes, at, (page.offset + at) / pageSize)) bytes.fill(0, at, at + pageSize);
+  const whole = new Page();
+  whole.place(bytes, new Uint32Array(bytes.buffer), 0, size);
+  whole.offset = page.offset;
+  return whole;
+}
+
+/** Returns whether a page begins at `offset`. If an overflow page was reused, it has a header of its own. */
+function isPageStart(source: Source, offset: number, pageSize: number): boolean {
+  return hasOwnId(readAt(source, offset, HEADER_SIZE), 0, offset / pageSize);
 }

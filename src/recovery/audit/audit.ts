@@ -18,7 +18,7 @@ import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAccounts, auditLeases } from './accounts.ts';
 import type { AuditCase, RecoveryClaim } from './case.ts';
-import { auditDatabases } from './databases.ts';
+import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEnd } from './end.ts';
 import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
@@ -85,6 +85,7 @@ async function auditClaim(
     claim,
     result,
     ownWals: new Set(),
+    rivals: new Map(),
     losses: [],
     keys: [],
     limits: [],
@@ -105,6 +106,7 @@ async function auditClaim(
   if (source && isRolledBack(source, audit)) await auditRollback(source, audit);
   const { losses, keys, limits, guessedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
+  if (losses.length > 0) await nameDisputedKeys(audit, source);
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = !isProven ? 'PARTIAL' : limits.length > 0 ? 'CONSISTENT' : 'COMPLETE';
   return {

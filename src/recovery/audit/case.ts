@@ -10,8 +10,7 @@ import type { AffectedKey, Loss } from '../../state/losses.ts';
 import type { Until } from '../../state/until.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { Version } from '../../store/versions.ts';
-import type { Witnesses } from './witnesses.ts';
-import { type WalWitness } from './witnesses.ts';
+import type { DatabaseWitness, WalWitness, Witnesses } from './witnesses.ts';
 
 /** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
 export interface RecoveryClaim {
@@ -34,6 +33,8 @@ export interface AuditCase {
   witnesses: Witnesses;
   /** The WALs that are proven to be of the result's history. */
   ownWals: Set<WalWitness>;
+  /** The databases that are later than the result, or of another history. */
+  rivals: Map<DatabaseWitness, 'later' | 'foreign'>;
   /** Each loss makes the verdict PARTIAL. */
   losses: Loss[];
   keys: AffectedKey[];

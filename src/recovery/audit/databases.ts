@@ -10,6 +10,8 @@ import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Loss } from '../../state/losses.ts';
 import { lastWritesOf, leadsTo, rowsAt, shareMember } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction } from './case.ts';
@@ -38,28 +40,21 @@ const FOREIGN_RECORDS_MIN = 3;
 export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
   let confirmedRevision = 0;
   for (const database of audit.witnesses.databases) {
-    const { name, origin, damage } = database;
-    // If the source is the older tree of a file, the live tree is a witness like any other.
-    const isSource = name === source?.witness?.name && audit.claim.source?.kind === 'live';
+    const { origin, damage } = database;
+    const isSource = isSourceOf(database, audit, source);
     // A derived backup is no evidence for its sources, but an exact one can contradict the result.
     const isEvidence = !origin || isEdited(origin);
     const isCompared =
       source !== undefined && !isSource && damage === undefined && (isEvidence || !startsHistory(origin));
-    const loss =
+    let loss =
       isSource && damage === undefined
         ? undefined
         : placeDatabase(database, audit, { isSource, isProven: source !== undefined });
+    if (source && !isSource && damage !== undefined) loss ??= await findForeignRecords(database, audit);
     if (loss) {
       audit.losses.push(loss);
-      const isSameHistory = loss.kind === 'later-writes' && database.revision > audit.result.revision;
-      const { unconfirmedKeys } = await compareRecords(
-        database,
-        audit,
-        isSameHistory ? audit.result.revision : 0,
-      );
-      for (const key of unconfirmedKeys) audit.keys.push({ key: fromLatin1(key), doubt: 'conflict' });
-    } else if (source && !isSource && damage !== undefined) await auditDamaged(database, audit);
-    else if (
+      audit.rivals.set(database, loss.kind === 'later-writes' ? 'later' : 'foreign');
+    } else if (
       isCompared &&
       (await agrees(database, audit, source)) &&
       isEvidence &&
@@ -70,52 +65,83 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
   return confirmedRevision;
 }
 
+/** If the source is the older tree of a file, the live tree is a witness like any other. */
+function isSourceOf(
+  { name }: DatabaseWitness,
+  { claim }: AuditCase,
+  source: ProvenSource | undefined,
+): boolean {
+  return name === source?.witness?.name && claim.source?.kind === 'live';
+}
+
 /**
- * Records a loss if the readable records of a damaged database differ from the result in more than damage explains: they
+ * Returns a loss if the readable records of a damaged database differ from the result in more than damage explains: they
  * have other keys at the same revisions, or most of them have other values.
  */
-async function auditDamaged(database: DatabaseWitness, audit: AuditCase): Promise<void> {
+async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
   const { name, member } = database;
-  const { ownWals, losses, keys } = audit;
-  if (member?.wal && ownWals.has(member.wal)) return;
-  const { equal, different, renamed, unconfirmedKeys } = await compareRecords(database, audit, 0);
-  if (renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size))
-    return;
-  losses.push({
-    kind: 'history',
-    message: `${name} is damaged, but its readable records are of another history`,
+  if (member?.wal && audit.ownWals.has(member.wal)) return undefined;
+  const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  await comparePuts(database, audit, 0, ({ key, revision, own, isEqual }) => {
+    if (own) (isEqual ? equal : different).add(revision);
+    if (own && latin1(keyValue.decode(own).key) !== key) renamed.add(revision);
   });
-  for (const key of unconfirmedKeys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  const isExplained =
+    renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
+  const message = `${name} is damaged, but its readable records are of another history`;
+  return isExplained ? undefined : { kind: 'history', message };
 }
 
-/** The revisions at which the result has the same record, another one, or one of another key. */
-interface RecordComparison {
-  equal: Set<number>;
-  different: Set<number>;
-  renamed: Set<number>;
-  /** The `latin1` keys of the records that the result lacks. */
-  unconfirmedKeys: Set<string>;
+/** Names the keys for which a database that was not used, or not wholly, may have a better record than a PARTIAL result. */
+export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | undefined): Promise<void> {
+  const { witnesses, rivals, result, keys, pacer } = audit;
+  // A salvage may have mixed two histories, and a damaged source is no better than another damaged file.
+  const isMixed = !source && [...rivals.values()].includes('foreign');
+  const isDoubtful = isMixed || source?.witness?.damage !== undefined;
+  let live: MvccStore | undefined;
+  for (const database of witnesses.databases) {
+    const relation = rivals.get(database);
+    if (!relation && (!isDoubtful || isSourceOf(database, audit, source))) continue;
+    const isAhead = source !== undefined && relation === 'later' && database.revision > result.revision;
+    const newest = new Map<string, { revision: number; isEqual: boolean }>();
+    await comparePuts(database, audit, isAhead ? result.revision : 0, ({ key, revision, isEqual }) => {
+      if (revision > (newest.get(key)?.revision ?? 0)) newest.set(key, { revision, isEqual });
+    });
+    live ??= await MvccStore.open(new Overlay(result.rows), pacer);
+    for (const [name, { revision, isEqual }] of newest) {
+      const key = fromLatin1(name);
+      const head = live.heads({ key, end: undefined })[0]?.modRevision;
+      const isDisputed =
+        isMixed || relation === 'foreign'
+          ? !isEqual || head !== revision
+          : !isEqual && revision >= (head ?? (relation ? 0 : Infinity));
+      if (isDisputed) keys.push({ key, doubt: 'conflict' });
+    }
+  }
 }
 
-/** Looks up the readable puts after a revision in the result. */
-async function compareRecords(
+interface ComparedPut {
+  /** The key as `latin1`. */
+  key: string;
+  revision: number;
+  /** The record that the result has at this position. */
+  own: Uint8Array | undefined;
+  isEqual: boolean;
+}
+
+/** Looks up the readable puts after a revision in the result. A put can be visited more than once. */
+async function comparePuts(
   { source, metas, damage }: DatabaseWitness,
   { result, pacer }: AuditCase,
   after: number,
-): Promise<RecordComparison> {
-  const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
-  const unconfirmedKeys = new Set<string>();
+  onPut: (put: ComparedPut) => void,
+): Promise<void> {
   let count = 0;
   const compare = (row: Pair, revision: number): boolean => {
     if (revision <= after) return true;
     const own = result.rows.get('key', row.key);
-    if (own && compareBytes(own, row.value) === 0) equal.add(revision);
-    else {
-      const key = latin1(keyValue.decode(row.value).key);
-      unconfirmedKeys.add(key);
-      if (own) different.add(revision);
-      if (own && latin1(keyValue.decode(own).key) !== key) renamed.add(revision);
-    }
+    const isEqual = own !== undefined && compareBytes(own, row.value) === 0;
+    onPut({ key: latin1(keyValue.decode(row.value).key), revision, own, isEqual });
     return ++count < COMPARED_RECORDS_MAX;
   };
   // A page scan does not find a small bucket, which lies inside the root page.
@@ -126,7 +152,6 @@ async function compareRecords(
   }
   if (damage !== undefined)
     await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
-  return { equal, different, renamed, unconfirmedKeys };
 }
 
 function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {

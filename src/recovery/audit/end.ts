@@ -9,7 +9,7 @@ import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
-import { findAnchors } from '../../state/rebuild/anchors.ts';
+import { canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals } from '../../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -18,7 +18,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
-import type { WalWitness } from './witnesses.ts';
+import type { MemberWitness, WalWitness } from './witnesses.ts';
 
 /** Records the losses that the WALs show, and the limits on what is known about the end. */
 export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
@@ -45,13 +45,15 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
       audit.keys.push(key);
   }
 
+  // The WAL of a member ends after its database, but does not show what a restore has put there.
+  const isBoundedByWal = (member: MemberWitness | undefined): boolean =>
+    member !== undefined && !(isProven && member.wal?.wal.isRestored && !audit.ownWals.has(member.wal));
   const open = [
     ...witnesses.unreadable,
     ...wals.flatMap((one) => (intact.includes(one) ? [] : `${one.name} ${endLosses.get(one)}`)),
     ...witnesses.members.flatMap(({ wal, walDir }) => (wal ? [] : `${walDir} has no segments`)),
-    // The WAL of a member ends after its database.
     ...witnesses.databases.flatMap(({ name, member, isOpen }) =>
-      isOpen && !member ? `the end of ${name} is unreadable` : [],
+      isOpen && !isBoundedByWal(member) ? `the end of ${name} is unreadable` : [],
     ),
   ];
   const isReached = intact.some(({ wal }) => wal.lastIndex >= result.index);
@@ -126,7 +128,8 @@ async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): P
   const committed = isProven ? await replayMember(one, one.wal.commit, audit) : undefined;
   if (committed && !(await isEarlier(committed))) return false;
   const anchors = await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage);
-  if (anchors?.length) return true;
+  // A salvage may have taken entries from before a restore, which has raised the revision without an entry.
+  if (anchors?.length) return isProven || canFollow(anchors.at(-1)!, result);
   // Without a common write, a conflict in the uncommitted entries may show another history.
   return committed !== undefined && (await isEarlier(await replayMember(one, one.wal.lastIndex, audit)));
 }

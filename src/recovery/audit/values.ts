@@ -38,7 +38,11 @@ export async function auditValues(
   const { result, losses, keys, pacer } = audit;
   const { witness } = source;
   if (!witness || (witness.isSealed && witness.damage === undefined)) return 0;
-  const written = await digestsOfPuts(audit);
+  // A WAL that ends before the source cannot be tied to it by its last entry, but still holds a copy of its writes.
+  const spans = audit.witnesses.wals
+    .filter((one) => audit.ownWals.has(one) || one.wal.lastIndex < source.index)
+    .flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
+  const written = await digestsOfPuts(spans, pacer);
   const range = {
     from: encodeRevision(confirmedRevision + 1, 0),
     to: encodeRevision(source.revision + 1, 0),
@@ -69,9 +73,8 @@ export async function auditValues(
   // A revocation deletes the keys of its lease, so such a key comes from a stale page.
   const revoked = orphans.length > 0 ? findRevokedLeases(audit, source.index) : undefined;
   const refuted = new Set(orphans.filter(({ lease }) => revoked!.has(lease)).map(({ key }) => key));
-  for (const { wal } of unmatched.length > 0 ? audit.ownWals : [])
-    for (const span of wal.spans().filter(isCertainSpan))
-      for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);
+  for (const span of unmatched.length > 0 ? spans : [])
+    for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);
   if (refuted.size > 0)
     losses.push({
       kind: 'values',
@@ -79,7 +82,8 @@ export async function auditValues(
     });
   for (const key of refuted) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
   // Without a WAL, only a later copy shows that a damaged file has lost no key.
-  const isUnconfirmed = count > 0 || (written.length === 0 && confirmedRevision < source.revision);
+  const hasOwnPuts = written.length > 0 && audit.ownWals.size > 0;
+  const isUnconfirmed = count > 0 || (!hasOwnPuts && confirmedRevision < source.revision);
   if (witness.damage !== undefined && isUnconfirmed)
     losses.push({
       kind: 'values',
@@ -187,10 +191,10 @@ function shapesOf(key: Uint8Array, value: Uint8Array): number[] {
   return [shapeOf(key, value), shapeOf(value, key)];
 }
 
-/** Returns the sorted digests of all puts in the result's WALs. */
-async function digestsOfPuts({ ownWals, pacer }: AuditCase): Promise<Float64Array> {
+/** Returns the sorted digests of all puts. */
+async function digestsOfPuts(spans: readonly EntrySpan[], pacer: Pacer): Promise<Float64Array> {
   const digests: number[] = [];
-  for (const span of [...ownWals].flatMap(({ wal }) => wal.spans().filter(isCertainSpan))) {
+  for (const span of spans) {
     for (const { put } of putsIn(span, Infinity)) {
       digests.push(digestOf(put.key, put.value), ...shapesOf(put.key, put.value));
       if (pacer.isDue()) await pacer.yieldIfDue();

@@ -106,9 +106,15 @@ export class InputDatabase {
     return this.#metas?.pageSize ?? guessPageSize(this.lenient);
   }
 
-  /** Whether the live tree is certainly the newest one. A damaged meta page may have pointed to a newer tree. */
+  /** Whether the live tree is certainly the newest one. A damaged or stale meta page may have pointed to a newer tree. */
   get isRootCertain(): boolean {
-    return this.live !== undefined && this.#metas!.slots.every(({ meta }) => meta !== undefined);
+    const hasBothMetas = this.#metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
+    return this.live !== undefined && hasBothMetas && !this.endsBeforeWal;
+  }
+
+  /** Whether the WAL of its directory begins after the live tree ends. etcd purges only entries that it has applied. */
+  get endsBeforeWal(): boolean {
+    return (this.live?.index ?? Infinity) + 1 < (this.member?.wal?.wal.firstIndex ?? 0);
   }
 
   /** Returns the highest revision and consistent index in any page. */

@@ -1,10 +1,9 @@
 /** Finds roots and records among all pages of a damaged database. */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { ELEMENT_SIZE, HEADER_SIZE, LONG_PAGE_SIZE_MAX, MAGIC } from '../../format/bolt/layout.ts';
+import { ELEMENT_SIZE, HEADER_SIZE, MAGIC } from '../../format/bolt/layout.ts';
 import { withMeta } from '../../format/bolt/meta.ts';
-import { eachPage, hasOwnId, type PagedFile } from '../../format/bolt/page-scan.ts';
-import { Page } from '../../format/bolt/page.ts';
+import { eachPage, type PagedFile, withOverflow } from '../../format/bolt/page-scan.ts';
+import type { Page } from '../../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { REVISION_SIZE, TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
@@ -84,33 +83,4 @@ function countElements(page: Page): number {
     if (isFirstKey) return byPosition;
   }
   return isHeaderValid && page.count > 1 && isRevisionSize(page.keySize(1)) ? page.count : 0;
-}
-
-/** Returns the page with the overflow pages that its elements need, as far as the file has them. */
-function withOverflow(page: Page, count: number, { source, pageSize }: PagedFile): Page {
-  const last = Math.min(count, Math.floor((page.size - HEADER_SIZE) / ELEMENT_SIZE)) - 1;
-  const elementsEnd = page.keyStart(last) - page.start + page.keySize(last) + page.valueSize(last);
-  const wanted = Math.max(Math.ceil(elementsEnd / pageSize), page.overflow + 1) * pageSize;
-  if (wanted <= pageSize) return page;
-  // A damaged size must not cause a huge read. The next page header ends the leaf anyway.
-  const sizeMax = Math.min(wanted, source.size - page.offset, LONG_PAGE_SIZE_MAX);
-  const isSizeCertain = Math.ceil(elementsEnd / pageSize) === page.overflow + 1;
-  let size = isSizeCertain ? sizeMax : pageSize;
-  while (size + HEADER_SIZE <= sizeMax && !isPageStart(source, page.offset + size, pageSize))
-    size += pageSize;
-  size = Math.min(size, sizeMax);
-  const bytes = new Uint8Array(Math.ceil(size / 8) * 8);
-  source.readInto(page.offset, bytes.subarray(0, size));
-  // An overflow page with a header of its own is stale or reused, and counts as zeroed.
-  for (let at = pageSize; at + HEADER_SIZE <= size; at += pageSize)
-    if (hasOwnId(bytes, at, (page.offset + at) / pageSize)) bytes.fill(0, at, at + pageSize);
-  const whole = new Page();
-  whole.place(bytes, new Uint32Array(bytes.buffer), 0, size);
-  whole.offset = page.offset;
-  return whole;
-}
-
-/** Returns whether a page begins at `offset`. If an overflow page was reused, it has a header of its own. */
-function isPageStart(source: Source, offset: number, pageSize: number): boolean {
-  return hasOwnId(readAt(source, offset, HEADER_SIZE), 0, offset / pageSize);
 }

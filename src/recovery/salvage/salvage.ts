@@ -336,7 +336,9 @@ function placeEnd(
   const last = anchors.at(-1);
   if (!last) return historyEnd;
   const isContradicted = databases.some(({ damage }) => damage && WRONG_INDEX_CODES.has(damage.code));
-  const isOvertaken = historyEnd.index !== undefined && (anchors.at(-2)?.index ?? 0) > historyEnd.index;
+  // One anchor can be false, unless the index is in doubt anyway.
+  const witness = anchors.at(databases[0]!.endsBeforeWal ? -1 : -2);
+  const isOvertaken = historyEnd.index !== undefined && (witness?.index ?? 0) > historyEnd.index;
   // The free pages of a restored database hold the roots of the cluster before, with their higher indexes.
   const isRenumbered = (historyEnd.index ?? 0) > wal.lastIndex && last.revision === historyEnd.revision;
   if (historyEnd.index !== undefined && !isContradicted && !isOvertaken && !isRenumbered) return historyEnd;
