@@ -134,6 +134,7 @@ export const CODES = {
   'bundle.package': ['access', 'a required optional package is not installed'],
   'bundle.part': ['archive', 'a part of a bundle is missing, or does not match the manifest'],
   'apply.rejected': ['wal', 'a request in the WAL was rejected and had no effect'],
+  'apply.panic': ['wal', 'etcd panics on a request in the WAL, which therefore has no effect'],
   'apply.confchange': ['wal', 'an entry holds a membership change that etcd never writes'],
   'backup.short': ['file', 'the server stopped before the backup was complete'],
   'backup.changing': ['call', 'the database changed while it was read'],

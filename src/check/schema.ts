@@ -3,7 +3,7 @@ import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
 import type { ErrorCode, Finding, FindingSink, Severity, Where } from '../errors.ts';
 import { role, user, type User } from '../format/proto/authpb.ts';
-import { ALARM_NAMES, ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import { alarmName, ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
@@ -237,7 +237,7 @@ function checkCluster(state: SchemaState, report: Report): void {
     );
   }
   for (const { memberId, alarm } of state.alarms) {
-    const message = `alarm ${ALARM_NAMES[alarm]} of member ${hex(memberId)} is active, and survives a restore`;
+    const message = `alarm ${alarmName(alarm)} of member ${hex(memberId)} is active, and survives a restore`;
     const code = alarm === ALARM_TYPE.corrupt ? 'schema.corrupt' : 'schema.alarm';
     report(code, 'note', message, 'alarm', 'fix the cause, then run: etcdctl alarm disarm');
   }

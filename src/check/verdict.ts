@@ -2,7 +2,7 @@
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
 import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
-import { ALARM_NAMES } from '../format/proto/rpcpb.ts';
+import { alarmName } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { memberAround } from '../member/locate.ts';
@@ -47,7 +47,7 @@ export function versionFacts(state: SchemaState, { isComplete = true } = {}): Fa
   const version = unsupportedVersionOf(state, undefined) ?? schemaVersionOf(state);
   const storageVersion =
     state.storageVersion ?? (isComplete ? `before 3.6 (schema of ${version})` : undefined);
-  const alarms = [...new Set(state.alarms.map(({ alarm }) => ALARM_NAMES[alarm]!))];
+  const alarms = [...new Set(state.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...(storageVersion !== undefined && { storageVersion }),
     ...(alarms.length > 0 && { alarms }),

@@ -258,3 +258,26 @@ describe('reports a remaining entry with', () => {
     });
   }
 });
+
+describe('for a transaction that deletes all keys, and keeps the value of one,', () => {
+  const success = [
+    { requestDeleteRange: { key: text('a'), rangeEnd: Uint8Array.of(0) } },
+    { requestPut: { key: text('a'), ignoreValue: true } },
+  ];
+  for (const hasKey of [true, false]) {
+    test(hasKey ? 'reports that etcd panics' : 'accepts the entry if the key does not exist', async (t) => {
+      const member = await memberWithKeys(t);
+      member.append(put(hasKey ? 'a' : 'b'));
+      member.append({ txn: { success } });
+      const expected = hasKey ? [/^fatal agreement.entry: etcd cannot apply entry 14: /] : [];
+      assertLog(await verify(await member.directory()), expected);
+    });
+  }
+});
+
+test('accepts an alarm of an unknown type, which etcd 3.6 stores', async (t) => {
+  const member = await memberWithKeys(t);
+  member.apply({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: 5 } });
+  const { findings, facts } = await verify(await member.directory());
+  assert.deepEqual([findings.filter(({ severity }) => severity !== 'note'), facts.alarms], [[], ['5']]);
+});

@@ -3,11 +3,19 @@ import { CorruptError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { decodeMemberChange } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
-import type { InternalRaftRequest, RequestOp } from '../../format/proto/rpcpb.ts';
+import {
+  ALARM_ACTION,
+  ALARM_NAMES,
+  type InternalRaftRequest,
+  type RequestOp,
+} from '../../format/proto/rpcpb.ts';
 import { parseUrls } from '../../format/urls.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import { entriesToApply } from '../../member/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
+import { REPLAY_RULES, type ReplayRules } from '../../store/apply/replay-rules.ts';
+import { needsDeletedKey } from '../../store/apply/txn.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -15,17 +23,27 @@ import { isSemanticVersion, schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 import { flatten, v3RequestOf, writeOf } from './writes.ts';
 
+/** The state to which the entries are applied. */
+interface Trial {
+  applier: Applier;
+  memberIds: MemberIds;
+  rules: ReplayRules;
+  /** Whether writes are applied too, which requires the key index. Otherwise they are only decoded. */
+  appliesWrites: boolean;
+}
+
 /** Reports the first entry on which etcd would panic. */
-export async function checkRemaining({ rows, schema, wal, sink, pacer }: Subject): Promise<void> {
+export async function checkRemaining(subject: Subject, appliesWrites = false): Promise<void> {
+  const { rows, schema, wal, sink, pacer } = subject;
   if (wal.lastIndex <= (schema.consistentIndex ?? 0)) return;
   const backend = new Overlay(rows);
-  const applier = new Applier(backend, new MvccStore(backend), {
-    hasTerm: false,
-    passwordCost: THROWAWAY_PASSWORD_COST,
-  });
-  const memberIds = knownMemberIds({ schema, wal });
+  const keys = appliesWrites ? await MvccStore.open(backend, pacer) : new MvccStore(backend);
+  const applier = new Applier(backend, keys, { hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST });
+  const rules = REPLAY_RULES[dataVersionOf(schema, wal)];
+  const trial = { applier, memberIds: knownMemberIds(subject), rules, appliesWrites };
   for (const entry of entriesToApply(wal, applier)) {
-    const problem = tryApply(entry, applier, memberIds);
+    const problem = tryApply(entry, trial);
+    if (problem === DEPENDS_ON_KEYS) return await checkRemaining(subject, true);
     if (problem !== undefined) {
       const message = `etcd cannot apply entry ${entry.index}: ${problem}`;
       return sink({ code: 'agreement.entry', severity: 'fatal', where: entry.at, message });
@@ -33,6 +51,8 @@ export async function checkRemaining({ rows, schema, wal, sink, pacer }: Subject
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
 }
+
+const DEPENDS_ON_KEYS = Symbol('depends on the keys');
 
 /** Ids of all members, past and present. Undefined if the files may lack some. */
 type MemberIds = ReadonlySet<bigint> | undefined;
@@ -49,10 +69,12 @@ function knownMemberIds({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): Membe
  * Returns the fault of a request that etcd validates before it writes the entry, and applies without a check. Source:
  * etcd v3.6 server/etcdserver/apply/apply.go, server/etcdserver/txn/txn.go.
  */
-function faultOf(request: InternalRaftRequest, memberIds: MemberIds): string | undefined {
-  const { txn, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
+function faultOf(request: InternalRaftRequest, { memberIds, rules }: Trial): string | undefined {
+  const { txn, alarm, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
   const isEmpty = (op: RequestOp): boolean => !op.requestPut && !op.requestRange && !op.requestDeleteRange;
   if (txn && flatten({ requestTxn: txn }).some(isEmpty)) return 'its transaction has an empty operation';
+  if (rules.panicsOnUnknownAlarm && alarm?.action === ALARM_ACTION.activate && !(alarm.alarm in ALARM_NAMES))
+    return `it raises an alarm of the unknown type ${alarm.alarm}`;
   if (attributes) {
     const member = `member ${formatId(attributes.memberId)}`;
     if (!attributes.memberAttributes) return `the attributes of ${member} have no content`;
@@ -67,18 +89,28 @@ function faultOf(request: InternalRaftRequest, memberIds: MemberIds): string | u
  * Applies an entry in memory. Returns the reason why etcd could not apply it, or undefined if etcd would apply it or
  * reject it with an ordinary error.
  */
-function tryApply(entry: WalEntry, applier: Applier, memberIds: MemberIds): string | undefined {
+function tryApply(entry: WalEntry, trial: Trial): string | typeof DEPENDS_ON_KEYS | undefined {
+  const { applier, appliesWrites } = trial;
   try {
     if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, applier);
-    // Writes are only decoded, because etcd can apply or reject any write that decodes. Applying them would require
-    // building the key index.
     const request = v3RequestOf(entry);
-    if (!writeOf(request)) applier.apply(entry, entry.at);
-    return request && faultOf(request, memberIds);
+    const write = appliesWrites ? undefined : writeOf(request);
+    if (write && mayNeedDeletedKey(write)) return DEPENDS_ON_KEYS;
+    const applied = write ? undefined : applier.apply(entry, entry.at);
+    if (applied?.rejection?.code === 'apply.panic')
+      return 'its transaction deletes a key, and then puts it with its old value or lease';
+    return request && faultOf(request, trial);
   } catch (error) {
     if (error instanceof CorruptError) return error.message;
     throw error;
   }
+}
+
+function mayNeedDeletedKey(write: RequestOp): boolean {
+  if (!write.requestTxn) return false;
+  const ops = flatten(write);
+  const deletions = ops.flatMap(({ requestDeleteRange }) => requestDeleteRange ?? []);
+  return ops.some(({ requestPut }) => requestPut && needsDeletedKey(requestPut, deletions));
 }
 
 /**

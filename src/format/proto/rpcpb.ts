@@ -147,6 +147,9 @@ export const ALARM_ACTION = { get: 0, activate: 1, deactivate: 2 } as const;
 export const ALARM_TYPE = { none: 0, nospace: 1, corrupt: 2 } as const;
 export const ALARM_NAMES: readonly string[] = ['NONE', 'NOSPACE', 'CORRUPT'];
 
+/** Returns the name of an alarm type, or its number. etcd stores any type that a client sends. */
+export const alarmName = (type: number): string => ALARM_NAMES[type] ?? String(type);
+
 export const alarmRequest = message('etcdserverpb.AlarmRequest', {
   action: choice(1, ['GET', 'ACTIVATE', 'DEACTIVATE']),
   memberId: named('memberID', uint64(2)),

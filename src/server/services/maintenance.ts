@@ -17,7 +17,7 @@ import {
 import type { Value } from '../../format/proto/message.ts';
 import {
   ALARM_ACTION,
-  ALARM_NAMES,
+  alarmName,
   ALARM_TYPE,
   type AlarmMember,
   type AlarmRequest,
@@ -150,7 +150,7 @@ function detailsOf({ backend }: Core, { quotaBytes }: MaintenanceOptions): Statu
  * appear only between fields.
  */
 function showAlarm({ memberId, alarm }: AlarmMember, emulated: Version): string {
-  const fields = [`memberID:${memberId}`, `alarm:${ALARM_NAMES[alarm] ?? alarm}`];
+  const fields = [`memberID:${memberId}`, `alarm:${alarmName(alarm)}`];
   return fields.join(' ') + (emulationOf(emulated).hasTrailingSpace ? ' ' : '');
 }
 

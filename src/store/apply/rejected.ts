@@ -1,5 +1,12 @@
 /** Rejections: errors for requests that etcd refuses. They indicate neither a bug nor damage. */
-import { ToolError } from '../../errors.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
+
+const REJECTION_CODES: readonly ErrorCode[] = [
+  'apply.rejected',
+  'apply.panic',
+  'mvcc.compacted',
+  'mvcc.future',
+];
 
 /** Returns a rejection. `text` is the message that etcd's clients expect. */
 export function rejected(text: string): ToolError {
@@ -8,8 +15,5 @@ export function rejected(text: string): ToolError {
 
 /** Returns whether an error means that the request was refused and had no effect. */
 export function isRejection(error: unknown): error is ToolError {
-  return (
-    error instanceof ToolError &&
-    (error.code === 'apply.rejected' || error.code === 'mvcc.compacted' || error.code === 'mvcc.future')
-  );
+  return error instanceof ToolError && REJECTION_CODES.includes(error.code);
 }

@@ -20,11 +20,18 @@ export interface ReplayRules {
   alarmReplacesChecks: boolean;
   /** Whether earlier patch releases grant a permission that covers no key. Seen in etcd 3.4.23. */
   mayGrantEmptyRange?: boolean;
+  /** Whether raising an alarm of an unknown type stops etcd, also at each later start. Seen in etcd 3.5. */
+  panicsOnUnknownAlarm?: boolean;
 }
 
 export const REPLAY_RULES: Record<Version, ReplayRules> = {
   '3.4': { dropsTxnReads: true, alarmReplacesChecks: true, mayGrantEmptyRange: true },
-  '3.5': { dropsTxnReads: true, alarmReplacesChecks: true, mayGrantEmptyRange: true },
+  '3.5': {
+    dropsTxnReads: true,
+    alarmReplacesChecks: true,
+    mayGrantEmptyRange: true,
+    panicsOnUnknownAlarm: true,
+  },
   '3.6': { dropsTxnReads: true, alarmReplacesChecks: false },
   '3.7': { dropsTxnReads: false, alarmReplacesChecks: false },
 };

@@ -4,6 +4,7 @@
  */
 import { compareBytes } from '../../bytes/memory/order.ts';
 import type { Steps } from '../../bytes/work/steps.ts';
+import { ToolError } from '../../errors.ts';
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -127,7 +128,8 @@ function check(space: KeySpace, { ops }: Chosen, deletions: DeleteRangeRequest[]
     else if (op.requestDeleteRange) deletions.push(op.requestDeleteRange);
     else if (op.requestPut) {
       checkKey(space, op.requestPut);
-      if (needsDeletedKey(op.requestPut, deletions)) throw rejected('etcdserver: key not found');
+      if (needsDeletedKey(op.requestPut, deletions))
+        throw new ToolError('apply.panic', 'etcdserver: key not found');
       checkLease(space, op.requestPut);
     } else if (op.requestRange && op.requestRange.revision !== 0n)
       space.keys.assertHeld(Number(op.requestRange.revision));
@@ -138,7 +140,7 @@ function check(space: KeySpace, { ops }: Chosen, deletions: DeleteRangeRequest[]
  * Returns whether a put keeps the value or the lease of a key that its transaction has deleted. etcd overlooks the overlap
  * with a deletion that has no upper bound, and then panics in the write, so the transaction never takes effect.
  */
-function needsDeletedKey(
+export function needsDeletedKey(
   { key, ignoreValue, ignoreLease }: PutRequest,
   deletions: readonly DeleteRangeRequest[],
 ): boolean {

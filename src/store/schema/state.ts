@@ -192,7 +192,7 @@ function removedOf(row: Row): bigint {
 function alarmOf(row: Row): AlarmMember {
   if (row.value.length > 0) throw malformed(`the value has ${row.value.length} bytes, expected none`);
   const alarm = alarmMember.decode(row.key);
-  if (alarm.alarm < 1 || alarm.alarm > 2) throw malformed(`the alarm is of unknown type ${alarm.alarm}`);
+  if (alarm.alarm === 0) throw malformed('the alarm has no type');
   return alarm;
 }
 

@@ -74,7 +74,9 @@ function newestDowngrade({ schema, member }: UpgradeInput): Downgrade | undefine
 }
 
 function judgeAlarms({ schema }: UpgradeInput, to: Version): Finding[] {
-  return schema.alarms.map(({ memberId, alarm }) => {
+  // An alarm of another type has no effect on requests.
+  const effective = schema.alarms.filter(({ alarm }) => alarm in ALARM_NAMES);
+  return effective.map(({ memberId, alarm }) => {
     const name = ALARM_NAMES[alarm];
     const refused = name === 'CORRUPT' ? 'every request' : 'every write';
     return {

@@ -5,7 +5,7 @@ import { plural } from '../../../bytes/text/humanize.ts';
 import { ToolError } from '../../../errors.ts';
 import { encodeBase64, hashSync } from '../../../format/bcrypt.ts';
 import { formatId } from '../../../format/ids.ts';
-import { ALARM_NAMES, alarmMember } from '../../../format/proto/rpcpb.ts';
+import { alarmName, alarmMember } from '../../../format/proto/rpcpb.ts';
 import type { Applier } from '../../../store/apply/applier.ts';
 import { isRejection } from '../../../store/apply/rejected.ts';
 import type { Backend } from '../../../store/backend/backend.ts';
@@ -116,7 +116,7 @@ function compactTo(wanted: number | 'latest', { applier: { keys } }: EditedState
 function disarm({ applier, rows }: EditedState): string[] {
   const lines = applier.alarms().map((alarm) => {
     rows.delete('alarm', alarmMember.encode(alarm));
-    return `disarmed the alarm ${ALARM_NAMES[alarm.alarm]} of member ${formatId(alarm.memberId)}`;
+    return `disarmed the alarm ${alarmName(alarm.alarm)} of member ${formatId(alarm.memberId)}`;
   });
   return lines.length > 0 ? lines : ['no alarm is active'];
 }

@@ -1,5 +1,5 @@
 /** The report of a restore or of its dry run. */
-import { ALARM_NAMES, type AlarmMember } from '../../../format/proto/rpcpb.ts';
+import { alarmName, type AlarmMember } from '../../../format/proto/rpcpb.ts';
 import type { RecoveryVerdict } from '../../../recovery/audit/audit.ts';
 import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
@@ -132,7 +132,7 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
   const notes: string[] = [];
   for (const { memberId, alarm } of report.alarms) {
     notes.push(
-      `alarm ${ALARM_NAMES[alarm]} of old member ${memberId.toString(16)} stays active: etcdctl alarm disarm, once its cause is gone`,
+      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active: etcdctl alarm disarm, once its cause is gone`,
     );
   }
   if (hasDowngrade)
