@@ -63,6 +63,11 @@ export function rowsAt(rows: BackendView, revision: number): Pair[] | undefined 
   }
 }
 
+/** Returns whether the revision was raised, as after a replay behind a gap. It then says nothing about the position. */
+export function endsInBump(rows: BackendView, revision: number): boolean {
+  return rowsAt(rows, revision)?.[0]?.value.length === 0;
+}
+
 /**
  * Returns the revisions that identify a state: the last one, and the last one with a put, because many entries can
  * have written a tombstone. The list is empty if the last revision is compacted or unreadable.

@@ -8,7 +8,7 @@ import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Loss } from '../../state/losses.ts';
-import { lastWritesOf, leadsTo, rowsAt, shareMember } from '../../state/shared-history.ts';
+import { endsInBump, lastWritesOf, leadsTo, shareMember } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -198,7 +198,8 @@ function placeDatabase(
   // An undamaged file at the same revision is compared instead.
   const isLater =
     origin && !isEdited(origin)
-      ? (index > result.index || (revision > result.revision && !endsInBump(database))) &&
+      ? (index > result.index ||
+          (revision > result.revision && !endsInBump(new BoltView(database.source), revision))) &&
         !isJudgedByWal(database, audit)
       : revision > result.revision || (damage !== undefined && index > result.index);
   if (!isLater || claim.until) return undefined;
@@ -207,11 +208,6 @@ function placeDatabase(
     kind: 'later-writes',
     message: `writes after revision ${result.revision} are missing: ${name} reaches ${position}`,
   };
-}
-
-/** Returns whether the revision was raised, as after a replay behind a gap. It then says nothing about the position. */
-function endsInBump({ source, revision }: DatabaseWitness): boolean {
-  return rowsAt(new BoltView(source), revision)?.[0]?.value.length === 0;
 }
 
 /** Returns whether a derived backup ends in entries that a WAL still has, and that may never have been committed. */

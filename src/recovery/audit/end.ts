@@ -10,7 +10,7 @@ import { replayWal } from '../../member/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
-import { compareWals } from '../../state/shared-history.ts';
+import { compareWals, endsInBump } from '../../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -129,7 +129,8 @@ async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): P
   if (committed && !(await isEarlier(committed))) return false;
   const anchors = await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage);
   // A salvage may have taken entries from before a restore, which has raised the revision without an entry.
-  if (anchors?.length) return isProven || canFollow(anchors.at(-1)!, result);
+  if (anchors?.length)
+    return isProven || endsInBump(result.rows, result.revision) || canFollow(anchors.at(-1)!, result);
   // Without a common write, a conflict in the uncommitted entries may show another history.
   return committed !== undefined && (await isEarlier(await replayMember(one, one.wal.lastIndex, audit)));
 }
