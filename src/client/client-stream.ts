@@ -18,12 +18,15 @@ export interface CallOptions {
   metadata?: Readonly<Record<string, string>> | undefined;
 }
 
-/** The failure of a call that no server has processed. Even a write can be sent again. */
-export class UnsentError extends RpcError {
+/** A failed or lost connection. The message names the endpoint. */
+export class ConnectionError extends RpcError {
   constructor(message: string, cause?: unknown) {
     super(STATUS.unavailable, message, cause);
   }
 }
+
+/** The failure of a call that no server has processed. Even a write can be sent again. */
+export class UnsentError extends ConnectionError {}
 
 export interface ClientStreamOptions extends CallOptions {
   messageSizeMax: number;
@@ -146,7 +149,7 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
     const loss = this.#options.connectionLoss();
     if (this.#options.isRefused())
       return new UnsentError(loss ?? resetText(constants.NGHTTP2_REFUSED_STREAM));
-    if (loss !== undefined) return new RpcError(STATUS.unavailable, loss);
+    if (loss !== undefined) return new ConnectionError(loss);
     const code = this.#stream.rstCode;
     if (code !== constants.NGHTTP2_NO_ERROR) {
       const status = RESET_STATUS[code] ?? STATUS.internal;

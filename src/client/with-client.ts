@@ -1,5 +1,7 @@
 /** The client of an operation, such as a backup. It fails fast, and its errors name the endpoint and have a hint. */
 import { ToolError } from '../errors.ts';
+import { RpcError } from '../rpc/status.ts';
+import { ConnectionError } from './client-stream.ts';
 import { ClosedByServerError } from './channel.ts';
 import { Client } from './client.ts';
 import type { ConnectionOptions } from './pool.ts';
@@ -51,7 +53,7 @@ const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
 /** Adds the endpoints and a hint to a gRPC status error. */
 function withEndpoints(error: unknown, endpoints: readonly string[]): unknown {
   if (!(error instanceof ToolError) || error.code !== 'rpc.status') return error;
-  const isNamed = endpoints.some((endpoint) => error.message.includes(endpoint));
+  const isNamed = error instanceof ConnectionError || !(error instanceof RpcError);
   const message = isNamed ? error.message : `${endpoints.join(',')}: ${error.message}`;
   const needsTls = endpoints.some((endpoint) => endpoint.startsWith('http:')) && isClosedByServer(error);
   const hint = needsTls
