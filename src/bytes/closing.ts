@@ -9,3 +9,13 @@ export function closing<T extends { close(): void }>(resource: T): T & Disposabl
 export function disposableList<T extends Disposable>(...items: T[]): T[] & Disposable {
   return Object.assign(items, { [Symbol.dispose]: () => items.forEach((item) => item[Symbol.dispose]()) });
 }
+
+/** Returns a value for `using` that calls `release` at the end of the scope. */
+export function deferred(release: () => void): Disposable {
+  return { [Symbol.dispose]: release };
+}
+
+/** Like {@link deferred}, for `await using`. */
+export function deferredAsync(release: () => Promise<void>): AsyncDisposable {
+  return { [Symbol.asyncDispose]: release };
+}

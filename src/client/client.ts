@@ -1,4 +1,5 @@
 /** A client of an etcd cluster, with failover, deadlines and retries. See docs/client.md. */
+import { deferred } from '../bytes/closing.ts';
 import type { Message, MessageInit } from '../format/proto/field.ts';
 import type { WatchCreateRequest } from '../format/proto/watchpb.ts';
 import {
@@ -52,17 +53,14 @@ export class Client {
       timeoutMs: options.timeoutMs ?? this.#options.callTimeoutMs,
       requiresLeader: options.requiresLeader ?? this.#prefersLeader(method, request, options),
     });
-    try {
-      for (;;) {
-        const { channel, call } = await attempts.next();
-        try {
-          return response.decode(await channel.unary(path, message, call));
-        } catch (error) {
-          await attempts.fail(error);
-        }
+    using _ = deferred(() => attempts.end());
+    for (;;) {
+      const { channel, call } = await attempts.next();
+      try {
+        return response.decode(await channel.unary(path, message, call));
+      } catch (error) {
+        await attempts.fail(error);
       }
-    } finally {
-      attempts.end();
     }
   }
 
@@ -75,24 +73,21 @@ export class Client {
     const { path, message, response } = encodeCall(method, request);
     const attempts = this.#start(method, options);
     let canRetry = true;
-    try {
-      for (;;) {
-        const { channel, call } = await attempts.next();
-        try {
-          const stream = channel.stream(path, call);
-          stream.send(message);
-          stream.end();
-          for await (const answer of stream) {
-            canRetry = false;
-            yield response.decode(answer);
-          }
-          return;
-        } catch (error) {
-          await attempts.fail(error, { canRetry });
+    using _ = deferred(() => attempts.end());
+    for (;;) {
+      const { channel, call } = await attempts.next();
+      try {
+        const stream = channel.stream(path, call);
+        stream.send(message);
+        stream.end();
+        for await (const answer of stream) {
+          canRetry = false;
+          yield response.decode(answer);
         }
+        return;
+      } catch (error) {
+        await attempts.fail(error, { canRetry });
       }
-    } finally {
-      attempts.end();
     }
   }
 

@@ -1,4 +1,5 @@
 /** A watch that continues on another connection after a failure, without missing or repeating an event. */
+import { deferred } from '../bytes/closing.ts';
 import type { MessageInit } from '../format/proto/field.ts';
 import { event } from '../format/proto/mvccpb.ts';
 import {
@@ -64,17 +65,14 @@ export class Watch implements AsyncIterable<WatchResponse> {
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void> {
     const { signal, onFailure, requiresLeader = true } = this.#options;
     const attempts = new Attempts(this.#pool, 'Watch', { signal, onFailure, requiresLeader });
-    try {
-      for (;;) {
-        const { channel, call } = await attempts.next();
-        try {
-          yield* this.#follow(channel.stream(API.Watch.path, call), attempts);
-        } catch (error) {
-          await attempts.fail(error);
-        }
+    using _ = deferred(() => attempts.end());
+    for (;;) {
+      const { channel, call } = await attempts.next();
+      try {
+        yield* this.#follow(channel.stream(API.Watch.path, call), attempts);
+      } catch (error) {
+        await attempts.fail(error);
       }
-    } finally {
-      attempts.end();
     }
   }
 

@@ -4,6 +4,7 @@
  */
 import { copyFileSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { deferred } from '../bytes/closing.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { CorruptError, describeWhere, RefusedError, ToolError } from '../errors.ts';
@@ -142,11 +143,8 @@ async function damageAndFind(path: string, directory: string, context: Context):
   const copy = join(directory, 'one-bit-flipped.db');
   copyFileSync(path, copy);
   const fd = context.disk.openForUpdate(copy);
-  try {
-    context.disk.write(fd, Uint8Array.of(byteAt(path, offset) ^ 1), offset);
-  } finally {
-    context.disk.close(fd);
-  }
+  using _ = deferred(() => context.disk.close(fd));
+  context.disk.write(fd, Uint8Array.of(byteAt(path, offset) ^ 1), offset);
   const report = await verifySnapshot(copy, {}, context);
   const found = report.findings.find((finding) => finding.where.page !== undefined);
   if (report.verdict !== 'DAMAGED' || !found) {

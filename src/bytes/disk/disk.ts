@@ -4,6 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
+import { deferred } from '../closing.ts';
 import { ioError } from './io-error.ts';
 
 export interface Disk {
@@ -107,11 +108,8 @@ export function realDisk(): Disk {
     syncDirectory: (path) =>
       attempt('fsync', path, () => {
         const fd = fs.openSync(path, 'r');
-        try {
-          fs.fsyncSync(fd);
-        } finally {
-          fs.closeSync(fd);
-        }
+        using _ = deferred(() => fs.closeSync(fd));
+        fs.fsyncSync(fd);
       }),
   };
 }

@@ -1,5 +1,6 @@
 /** Inflates one deflate stream with `node:zlib` on the thread pool, and finds where the stream ends. */
 import { createInflateRaw } from 'node:zlib';
+import { deferred } from '../../bytes/closing.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 
@@ -20,40 +21,37 @@ export async function* inflate(
     failure = error;
     wake();
   });
-  try {
+  using _ = deferred(() => stream.destroy());
+  for (;;) {
+    const offset = input.position;
+    const chunk = await input.some();
+    if (!chunk) throw endError(offset);
+    const before = stream.bytesWritten;
+    let isTaken = false;
+    stream.write(chunk, () => {
+      isTaken = true;
+      wake();
+    });
     for (;;) {
-      const offset = input.position;
-      const chunk = await input.some();
-      if (!chunk) throw endError(offset);
-      const before = stream.bytesWritten;
-      let isTaken = false;
-      stream.write(chunk, () => {
-        isTaken = true;
-        wake();
-      });
-      for (;;) {
-        const output = stream.read() as Uint8Array | null;
-        if (output) {
-          yield output;
-          continue;
-        }
-        if (failure) {
-          throw archive.corrupt('bundle.gzip', `the compressed data is damaged: ${failure.message}`, {
-            where: { offset },
-            cause: failure,
-          });
-        }
-        if (isTaken) break;
-        await new Promise<void>((resolve) => {
-          wake = resolve;
+      const output = stream.read() as Uint8Array | null;
+      if (output) {
+        yield output;
+        continue;
+      }
+      if (failure) {
+        throw archive.corrupt('bundle.gzip', `the compressed data is damaged: ${failure.message}`, {
+          where: { offset },
+          cause: failure,
         });
       }
-      const taken = stream.bytesWritten - before;
-      if (taken === chunk.length) continue;
-      input.unread(chunk.subarray(taken));
-      return;
+      if (isTaken) break;
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+      });
     }
-  } finally {
-    stream.destroy();
+    const taken = stream.bytesWritten - before;
+    if (taken === chunk.length) continue;
+    input.unread(chunk.subarray(taken));
+    return;
   }
 }

@@ -3,6 +3,7 @@
  * bytes. Memory use is constant, and nothing is written except a scratch file for a zip from standard input.
  */
 import { basename } from 'node:path';
+import { deferredAsync } from '../../bytes/closing.ts';
 import { extentChunks, STDIN, stdinChunks } from '../../bytes/disk/chunks.ts';
 import { type Disk, realDisk } from '../../bytes/disk/disk.ts';
 import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
@@ -115,12 +116,9 @@ async function* gzipParts(
   { archive, name, start }: { archive: Archive; name: string; start: Uint8Array },
 ): AsyncGenerator<Part> {
   const input = new ChunkReader(chunks);
-  try {
-    if (isTarStart(await input.peek(START_SIZE))) yield* tarParts(input, archive);
-    else yield* onlyPart(input, { archive, name: nameOfContent(name, start), sizeBytes: undefined });
-  } finally {
-    await input.close();
-  }
+  await using _ = deferredAsync(() => input.close());
+  if (isTarStart(await input.peek(START_SIZE))) yield* tarParts(input, archive);
+  else yield* onlyPart(input, { archive, name: nameOfContent(name, start), sizeBytes: undefined });
 }
 
 /** Returns the name that gunzip would use: the name without `.gz`, or else the name in the header. */

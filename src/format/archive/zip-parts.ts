@@ -4,6 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type * as Yauzl from 'yauzl';
+import { deferred } from '../../bytes/closing.ts';
 import { type Extent, extentChunks, type Pace } from '../../bytes/disk/chunks.ts';
 import { ToolError, UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
@@ -40,33 +41,30 @@ export async function* zipParts(source: Extent, archive: Archive, pace: Pace): A
     return;
   }
   const entries = zip.eachEntry();
-  try {
-    for (;;) {
-      const { done, value: entry } = await entries.next().catch((error: unknown) => {
-        throw zipError(error, archive, Number(zip.readEntryCursor));
-      });
-      if (done) {
-        assertAtEnd(source, archive, Number(zip.readEntryCursor));
-        return;
-      }
-      archive.countEntry();
-      const name = yauzl.getFileNameLowLevel(
-        entry.generalPurposeBitFlag,
-        entry.fileNameRaw,
-        entry.extraFields,
-        true,
-      );
-      const refusal = problemOf(entry, name);
-      const where = { offset: entry.relativeOffsetOfLocalHeader };
-      if (refusal !== undefined)
-        archive.leaveOut(name, refusal, where, isLink(entry, name) ? 'link' : undefined);
-      else if (!name.endsWith('/')) {
-        const part = await partOf(entry, { name: normalName(name), zip, source, archive, pace });
-        if (archive.admit({ name, partName: part.name }, where)) yield part;
-      }
+  using _ = deferred(() => zip.close());
+  for (;;) {
+    const { done, value: entry } = await entries.next().catch((error: unknown) => {
+      throw zipError(error, archive, Number(zip.readEntryCursor));
+    });
+    if (done) {
+      assertAtEnd(source, archive, Number(zip.readEntryCursor));
+      return;
     }
-  } finally {
-    zip.close();
+    archive.countEntry();
+    const name = yauzl.getFileNameLowLevel(
+      entry.generalPurposeBitFlag,
+      entry.fileNameRaw,
+      entry.extraFields,
+      true,
+    );
+    const refusal = problemOf(entry, name);
+    const where = { offset: entry.relativeOffsetOfLocalHeader };
+    if (refusal !== undefined)
+      archive.leaveOut(name, refusal, where, isLink(entry, name) ? 'link' : undefined);
+    else if (!name.endsWith('/')) {
+      const part = await partOf(entry, { name: normalName(name), zip, source, archive, pace });
+      if (archive.admit({ name, partName: part.name }, where)) yield part;
+    }
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { deferred } from '../../bytes/closing.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -71,43 +72,39 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   );
   // Large files are hashed on another thread while the check runs.
   const hashing = new Hashing(files, cuts);
-  try {
-    const report = await check(options, context);
-    const damage = damageOf(
-      opened?.withDisplayPaths(report) ?? report,
-      opened?.withDisplayPaths(options) ?? options,
-    );
-    const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
-    const hashKv = isIncomplete ? undefined : await hashOf(input.database, damage, context);
-    const parts = await hashing.parts;
-    const isKnown = report.layers.some(({ layer, status }) => layer === 'schema' && status === 'checked');
-    // Omit the schema unless it was fully read. Otherwise unreadable fields would be recorded as absent.
-    const schema = isKnown ? state : undefined;
-    const { revision } = report.facts;
-    const { metadata } = log?.reader ?? {};
-    const manifest = {
-      kind: kindOf(input, cuts !== undefined),
-      storageVersion:
-        schema && !unsupportedVersionOf(schema, undefined) ? schemaVersionOf(schema) : undefined,
-      clusterVersion: schema?.clusterVersion,
-      clusterId: metadata?.clusterId,
-      memberId: metadata?.nodeId,
-      memberName: schema?.members.find(({ id }) => id === metadata?.nodeId)?.name || undefined,
-      revision,
-      compactRevision: hashKv?.compactRevision,
-      consistentIndex: schema?.consistentIndex,
-      hashKv,
-      log: log?.range,
-      takenAt: new Date(hashing.newestMs).toISOString(),
-      madeWith: options.madeWith,
-      madeAt: options.madeAt?.toISOString(),
-      damage,
-      parts: parts.map(({ name, sizeBytes, sha256, cut }) => ({ name, sizeBytes, sha256, cut })),
-    };
-    return { manifest, parts, input };
-  } finally {
-    hashing.stop();
-  }
+  using _ = deferred(() => hashing.stop());
+  const report = await check(options, context);
+  const damage = damageOf(
+    opened?.withDisplayPaths(report) ?? report,
+    opened?.withDisplayPaths(options) ?? options,
+  );
+  const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
+  const hashKv = isIncomplete ? undefined : await hashOf(input.database, damage, context);
+  const parts = await hashing.parts;
+  const isKnown = report.layers.some(({ layer, status }) => layer === 'schema' && status === 'checked');
+  // Omit the schema unless it was fully read. Otherwise unreadable fields would be recorded as absent.
+  const schema = isKnown ? state : undefined;
+  const { revision } = report.facts;
+  const { metadata } = log?.reader ?? {};
+  const manifest = {
+    kind: kindOf(input, cuts !== undefined),
+    storageVersion: schema && !unsupportedVersionOf(schema, undefined) ? schemaVersionOf(schema) : undefined,
+    clusterVersion: schema?.clusterVersion,
+    clusterId: metadata?.clusterId,
+    memberId: metadata?.nodeId,
+    memberName: schema?.members.find(({ id }) => id === metadata?.nodeId)?.name || undefined,
+    revision,
+    compactRevision: hashKv?.compactRevision,
+    consistentIndex: schema?.consistentIndex,
+    hashKv,
+    log: log?.range,
+    takenAt: new Date(hashing.newestMs).toISOString(),
+    madeWith: options.madeWith,
+    madeAt: options.madeAt?.toISOString(),
+    damage,
+    parts: parts.map(({ name, sizeBytes, sha256, cut }) => ({ name, sizeBytes, sha256, cut })),
+  };
+  return { manifest, parts, input };
 }
 
 function kindOf({ kind }: InputPaths, isRunning: boolean): BundleKind {

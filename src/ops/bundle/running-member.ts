@@ -3,6 +3,7 @@
  * copied up to its last complete record.
  */
 import { join } from 'node:path';
+import { deferred } from '../../bytes/closing.ts';
 import { extentChunks } from '../../bytes/disk/chunks.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
@@ -31,14 +32,11 @@ export async function fetchDatabase(
   { disk, signal, progress }: Context,
 ): Promise<void> {
   const fd = disk.create(path, FILE_MODE);
-  try {
-    const pacer = new Pacer({ signal, progress: progress?.('fetching') });
-    const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
-    const { sizeBytes } = await receiveBackup(server, { write }, pacer, signal);
-    if (!hasTrailer) disk.truncate(fd, sizeBytes - TRAILER_SIZE);
-  } finally {
-    disk.close(fd);
-  }
+  using _ = deferred(() => disk.close(fd));
+  const pacer = new Pacer({ signal, progress: progress?.('fetching') });
+  const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
+  const { sizeBytes } = await receiveBackup(server, { write }, pacer, signal);
+  if (!hasTrailer) disk.truncate(fd, sizeBytes - TRAILER_SIZE);
 }
 
 interface RunningMember {
@@ -163,14 +161,11 @@ async function copyStart(
   using source = openFile(from);
   const size = sizeBytes ?? source.size;
   const fd = disk.create(to, FILE_MODE);
-  try {
-    let at = 0;
-    for await (const chunk of extentChunks(source, { to: size, signal })) {
-      disk.write(fd, chunk, at);
-      at += chunk.length;
-    }
-  } finally {
-    disk.close(fd);
+  using _ = deferred(() => disk.close(fd));
+  let at = 0;
+  for await (const chunk of extentChunks(source, { to: size, signal })) {
+    disk.write(fd, chunk, at);
+    at += chunk.length;
   }
   return Math.max(0, source.size - size);
 }

@@ -1,4 +1,5 @@
 /** `du`: shows the space usage of a database, accounts for every byte of the file, and forecasts its minimum size. */
+import { deferred } from '../../bytes/closing.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { accountOthers, accountUnread } from '../../check/unread-files.ts';
 import type { Finding, FindingSink } from '../../errors.ts';
@@ -240,18 +241,15 @@ async function count(
   see?: (entry: KeyEntry) => void,
 ): Promise<Tally> {
   const tally = new Tally(options);
-  try {
-    await eachKey(directory.entries({ isSorted: false }), pacer, (entry) => {
-      tally.add(entry);
-      see?.(entry);
-    });
-    if (options.top || !tally.isCrowded) return tally;
-    const sorted = new Tally(options);
-    await eachKey(directory.entries(), pacer, (entry) => sorted.add(entry));
-    return sorted;
-  } finally {
-    directory.close();
-  }
+  using _ = deferred(() => directory.close());
+  await eachKey(directory.entries({ isSorted: false }), pacer, (entry) => {
+    tally.add(entry);
+    see?.(entry);
+  });
+  if (options.top || !tally.isCrowded) return tally;
+  const sorted = new Tally(options);
+  await eachKey(directory.entries(), pacer, (entry) => sorted.add(entry));
+  return sorted;
 }
 
 async function eachKey(

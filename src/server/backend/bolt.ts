@@ -2,7 +2,7 @@
  * A writable backend in a bbolt file. If the disk is full, a commit changes nothing, and the next commit writes the
  * same changes again.
  */
-import { closing } from '../../bytes/closing.ts';
+import { closing, deferred } from '../../bytes/closing.ts';
 import { entryAt } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
@@ -179,10 +179,7 @@ class BoltEngine implements Engine<FileView> {
   }
 
   async close(): Promise<void> {
-    try {
-      this.#editor.close();
-    } finally {
-      this.#lock?.release();
-    }
+    using _ = deferred(() => this.#lock?.release());
+    this.#editor.close();
   }
 }

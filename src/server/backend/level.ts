@@ -5,6 +5,7 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { deferred } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { latin1 } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
@@ -237,11 +238,8 @@ class LevelEngine implements Engine {
   }
 
   async close(): Promise<void> {
-    try {
-      this.#endReading();
-      await this.#database.close();
-    } finally {
-      this.#lock?.release();
-    }
+    using _ = deferred(() => this.#lock?.release());
+    this.#endReading();
+    await this.#database.close();
   }
 }

@@ -1,4 +1,5 @@
 /** The v3election service. etcd v3.6 server/etcdserver/api/v3election. */
+import { deferred } from '../../bytes/closing.ts';
 import * as messages from '../../format/proto/concurrency-services.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
@@ -159,18 +160,15 @@ class Election {
       }
       waker.wake();
     });
-    try {
-      while (!call.signal.aborted) {
-        const answer = untold.shift();
-        if (answer) {
-          isTaken = false;
-          await sendWaiting(call, messages.leaderResponse.encode(answer));
-          isTaken = true;
-        } else if (isDeleted) return;
-        else await waker.wait();
-      }
-    } finally {
-      stop();
+    using _ = deferred(stop);
+    while (!call.signal.aborted) {
+      const answer = untold.shift();
+      if (answer) {
+        isTaken = false;
+        await sendWaiting(call, messages.leaderResponse.encode(answer));
+        isTaken = true;
+      } else if (isDeleted) return;
+      else await waker.wait();
     }
   }
 }

@@ -2,6 +2,7 @@
  * The standard gRPC health service for load balancers and probes.
  * https://github.com/grpc/grpc/blob/master/doc/health-checking.md
  */
+import { deferred } from '../../bytes/closing.ts';
 import {
   healthCheckRequest,
   healthCheckResponse,
@@ -62,14 +63,11 @@ async function watch(health: Health, status: () => ServingStatus, call: Stream):
   const waker = new Waker();
   const stop = health.listen(() => waker.wake());
   call.signal.addEventListener('abort', () => waker.wake(), { once: true });
-  try {
-    for (let last: ServingStatus | undefined; !call.signal.aborted; await waker.wait()) {
-      const now = status();
-      if (now === last) continue;
-      last = now;
-      await sendWaiting(call, healthCheckResponse.encode({ status: now }));
-    }
-  } finally {
-    stop();
+  using _ = deferred(stop);
+  for (let last: ServingStatus | undefined; !call.signal.aborted; await waker.wait()) {
+    const now = status();
+    if (now === last) continue;
+    last = now;
+    await sendWaiting(call, healthCheckResponse.encode({ status: now }));
   }
 }

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { deferredAsync } from '../../bytes/closing.ts';
 import { entryAt, listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { isLockedByOther, type Lock, lockExclusive } from '../../bytes/disk/lock.ts';
@@ -54,12 +55,9 @@ export async function openMember(options: OpenMemberOptions): Promise<OpenedMemb
       ...started,
       paths,
       async release() {
-        try {
-          sayCommitted(started);
-          await started.log.close();
-        } finally {
-          await started.backend.close();
-        }
+        await using _ = deferredAsync(() => started.backend.close());
+        sayCommitted(started);
+        await started.log.close();
       },
     };
   } catch (error) {
