@@ -43,10 +43,10 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
  * Returns the versions, consistent index, term and alarms as report facts. Unless `isComplete` is set, a missing field
  * may be lost, and does not show an old version.
  */
-export function versionFacts(state: SchemaState, { isComplete = true } = {}): Facts {
+export function versionFacts(state: SchemaState, { isComplete }: { isComplete: boolean }): Facts {
   const version = unsupportedVersionOf(state, undefined) ?? schemaVersionOf(state);
-  const storageVersion =
-    state.storageVersion ?? (isComplete ? `before 3.6 (schema of ${version})` : undefined);
+  const hasMeta = isComplete && state.consistentIndex !== undefined;
+  const storageVersion = state.storageVersion ?? (hasMeta ? `before 3.6 (schema of ${version})` : undefined);
   const alarms = [...new Set(state.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...(storageVersion !== undefined && { storageVersion }),

@@ -9,7 +9,7 @@ import { fingerprintOf } from '../member/fingerprint.ts';
 import { memberDatabaseOf, recogniseWal, type WalPaths } from '../member/paths.ts';
 import { readSchemaLeniently } from '../member/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
-import { Findings, type VerifyReport } from './report.ts';
+import { type Facts, Findings, type VerifyReport } from './report.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { VerifyOptions } from './verify.ts';
 import { checkWal } from './wal.ts';
@@ -54,18 +54,20 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
   const sink = findings.layer('log');
   options.damage?.forEach(sink);
   const { memberDir, database } = input;
-  const state =
-    memberDir === undefined ? undefined : readState(database ?? memberDatabaseOf(memberDir), sink);
+  const { state, facts = {} } =
+    memberDir === undefined ? {} : readState(database ?? memberDatabaseOf(memberDir), sink);
   const pacer = new Pacer({ signal: options.signal, progress: options.progress });
-  const report = { path, kind: input.kind, bytes: [], facts: state ? versionFacts(state) : {} };
+  const report = { path, kind: input.kind, bytes: [], facts };
   const starts = await checkWal({ ...report, input, state, sink, pacer });
   return reportOf(findings, { ...report, starts });
 }
 
 /** Reads the small buckets, and ignores damaged rows. Reports a database that cannot be opened. */
-function readState(path: string, sink: FindingSink): SchemaState | undefined {
+function readState(path: string, sink: FindingSink): { state?: SchemaState; facts?: Facts } {
   try {
-    return readSchemaLeniently(path);
+    let isComplete = true;
+    const state = readSchemaLeniently(path, ({ severity }) => void (isComplete &&= severity === 'note'));
+    return { state, facts: versionFacts(state, { isComplete }) };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     const message = `the WAL is checked without its database, which cannot be read: ${error.message}`;
@@ -75,6 +77,6 @@ function readState(path: string, sink: FindingSink): SchemaState | undefined {
       message,
       ...(error.code === 'io.not-found' && { affects: 'file' }),
     });
-    return undefined;
+    return {};
   }
 }

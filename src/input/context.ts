@@ -20,6 +20,8 @@ export interface Context {
   notice?: (line: string) => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
+  /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */
+  unpacked?: Map<string, Promise<Disposable>>;
 }
 
 const silent = (): void => {};

@@ -59,11 +59,33 @@ export async function openInput(
   }
   if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
-  const { Scratch } = await import('./scratch.ts');
   const name = displayNameOf(operand, options);
-  const scratch = new Scratch(name, context);
-  await scratch.fill(archive, options.limits);
-  return new OpenedInput(name, options, scratch.context, scratch);
+  const fill = async (): Promise<Scratch> => {
+    const scratch = new (await import('./scratch.ts')).Scratch(name, context);
+    await scratch.fill(archive, options.limits);
+    return scratch;
+  };
+  const shared = archive && (context.unpacked as Map<string, Promise<Scratch>> | undefined);
+  if (shared && !shared.has(operand)) shared.set(operand, fill());
+  const scratch = await (shared?.get(operand) ?? fill());
+  const input = new OpenedInput(name, options, scratch.context, scratch);
+  return shared ? Object.assign(input, { [Symbol.dispose]() {} }) : input;
+}
+
+/**
+ * Returns a context in which `openInput` unpacks each operand once, and keeps the files until the context is disposed of.
+ * An operation that opens an operand several times needs it, because a stream cannot be read again.
+ */
+export function sharingInputs(context: Context): Context & AsyncDisposable {
+  const unpacked = new Map<string, Promise<Disposable>>();
+  return {
+    ...context,
+    unpacked,
+    async [Symbol.asyncDispose]() {
+      for (const result of await Promise.allSettled(unpacked.values()))
+        if (result.status === 'fulfilled') result.value[Symbol.dispose]();
+    },
+  };
 }
 
 /** Returns the name by which a suggested command refers to the input. */
@@ -172,7 +194,7 @@ export class OpenedInput implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#scratch?.remove();
+    this.#scratch?.[Symbol.dispose]();
   }
 
   /** Returns the unpacked location of a path within the archive. Other paths are returned unchanged. */

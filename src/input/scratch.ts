@@ -15,7 +15,7 @@ import { ScratchDirectory } from './scratch-directory.ts';
 const DEPTH_MAX = 4;
 const DIRECTORY_MODE = 0o700;
 
-export class Scratch {
+export class Scratch implements Disposable {
   readonly names = new DisplayNames();
   readonly context: Context;
   /** Findings from unpacking archives. */
@@ -39,7 +39,7 @@ export class Scratch {
     this.#directory = new ScratchDirectory(name);
   }
 
-  remove(): void {
+  [Symbol.dispose](): void {
     this.copy?.close();
     this.#directory.remove();
   }
@@ -50,7 +50,7 @@ export class Scratch {
       if (archive) await this.#unpackAll(archive, limits);
       await this.#copyLevel();
     } catch (error) {
-      this.remove();
+      this[Symbol.dispose]();
       const shown = this.names.withDisplayPaths(error);
       throw this.#directory.isCauseOf(shown) ? this.#directory.explain(shown) : shown;
     }

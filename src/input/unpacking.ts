@@ -2,8 +2,8 @@
  * Unpacks the requested part of an archive into a directory that the caller owns. Damage is reported, and the readable
  * bytes are kept. If the archive has several databases, unpacking stops and the error lists them.
  */
-import { statSync } from 'node:fs';
-import { basename, join } from 'node:path/posix';
+import { mkdirSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path/posix';
 import { pathArgument } from '../bytes/text/shell.ts';
 import {
   CorruptError,
@@ -60,6 +60,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const writtenAt = openStream ? new Date() : statSync(path).mtime;
   const writer = new PartWriter(directory, { contents, writtenAt }, context);
   const damage: Finding[] = [];
+  const walDirs = new Set<string>();
   const failures = new Set<CorruptError>();
   const keep = (error: unknown): void => {
     if (!(error instanceof CorruptError) || writer.count === 0) throw error;
@@ -78,6 +79,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   });
   try {
     for await (const part of parts) {
+      if (kindOfPath(part.name) === 'segment') walDirs.add(dirname(part.name));
       try {
         // The free space check skips WAL segments, because a new segment is mostly zeros, which take no disk space.
         const isChecked = writer.isWanted(part) && kindOfPath(part.name) !== 'segment';
@@ -108,8 +110,11 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const name = chosen(contents, packed, writer.count);
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   const place = join(directory, name);
-  // If a single file was selected, a skipped entry matters only if it collides with that file, or may be another database.
   const isFile = statSync(place).isFile();
+  // Commands warn about a database that is read without the WAL beside it.
+  const walDir = join(name, '..', '..', 'wal');
+  if (isFile && walDirs.has(walDir)) mkdirSync(join(directory, walDir), { recursive: true });
+  // If a single file was selected, a skipped entry matters only if it collides with that file, or may be another database.
   const counted = damage.filter(
     ({ code, where, affects }) =>
       !isFile ||

@@ -57,7 +57,7 @@ function hasV2Data(member: MemberState): boolean {
   if (typeof start === 'string') return false;
   const applied = member.schema.consistentIndex ?? 0;
   return (
-    (snapAt(start, member)?.store?.customPaths.length ?? 0) > 0 ||
+    snapAt(start, member)?.store?.examplePath !== undefined ||
     member.log.customIndexes.some((index) => index > start && index <= applied)
   );
 }

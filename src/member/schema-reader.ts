@@ -14,10 +14,9 @@ export function readDatabaseSchema(path: string): SchemaState {
 }
 
 /** Reads what is left of the schema of a bbolt file. Throws if the file cannot be opened as a database. */
-export function readSchemaLeniently(path: string): SchemaState {
-  const ignore = (): void => {};
-  using database = openDatabase(path, ignore);
-  return schemaOfBolt(database.bolt, ignore);
+export function readSchemaLeniently(path: string, report: FindingSink = () => {}): SchemaState {
+  using database = openDatabase(path, report);
+  return schemaOfBolt(database.bolt, report);
 }
 
 /** Decodes the schema of an open file. A malformed row goes to `report`, or is thrown if there is none. */

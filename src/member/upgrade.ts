@@ -248,14 +248,15 @@ function newerInLog(
 
 /**
  * Returns an obstacle if the .snap file holds data of the v2 API. The obstacle is fatal if the server reads the v2
- * store (`isRead`). etcd 3.7 ignores the v2 store and starts, but the data becomes inaccessible.
+ * store (`isRead`). etcd 3.7 ignores the v2 store, and 3.6 its hidden keys, but the data becomes inaccessible.
  */
 function v2Content(snap: Snap | undefined, isRead: boolean): Obstacle | undefined {
-  const [path] = snap?.store?.customPaths ?? [];
+  const [visible] = snap?.store?.customPaths ?? [];
+  const path = visible ?? snap?.store?.examplePath;
   if (path === undefined) return undefined;
   return {
     kind: 'v2-content',
-    severity: isRead ? 'fatal' : 'lossy',
+    severity: isRead && visible ? 'fatal' : 'lossy',
     message: `${snap!.name} holds data of the v2 API (${path}), which no etcd since 3.6 serves`,
   };
 }

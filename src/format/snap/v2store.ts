@@ -21,6 +21,8 @@ export interface V2Store {
 export interface DecodedV2Store extends V2Store {
   /** The first few paths of custom v2 content. etcd 3.6 and later refuse to start if such content exists. */
   customPaths: string[];
+  /** The path of one key that a client has stored, if there is any. It may be hidden, and so not count as custom content. */
+  examplePath?: string | undefined;
   currentIndex: number;
 }
 
@@ -72,6 +74,7 @@ function storeOf(value: JsonValue, where: Where): DecodedV2Store {
     removedMembers: entriesOf(childOf(cluster, 'removed_members')).map(([id]) => idOf(id, where)),
     ...(typeof version === 'string' ? { clusterVersion: version } : {}),
     customPaths: customPaths(root),
+    examplePath: customPaths(root, entriesOf)[0],
     currentIndex: typeof currentIndex === 'number' ? currentIndex : 0,
   };
 }
@@ -111,15 +114,15 @@ function memberFromNode(id: string, node: JsonObject, where: Where): Member {
 
 /**
  * Returns the paths that 3.6 treats as custom content: children of any top-level directory except `/0`, and
- * grandchildren of `/2` (v2 auth). Names that start with `_` are hidden and ignored.
+ * grandchildren of `/2` (v2 auth). By default, `list` ignores hidden names, which start with `_`.
  */
-function customPaths(root: JsonObject): string[] {
+function customPaths(root: JsonObject, list = visible): string[] {
   const found: string[] = [];
-  for (const [top, node] of visible(root)) {
+  for (const [top, node] of list(root)) {
     if (top === '0') continue;
-    for (const [name, child] of visible(node)) {
+    for (const [name, child] of list(node)) {
       if (found.length === PATHS_SHOWN) return found;
-      if (top !== '2' || visible(child).length > 0) found.push(`/${top}/${name}`);
+      if (top !== '2' || list(child).length > 0) found.push(`/${top}/${name}`);
     }
   }
   return found;

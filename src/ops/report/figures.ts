@@ -3,7 +3,7 @@ import type { WalkFollower } from '../../check/database.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { type ErrorCode, isInaccessible, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openInput, sharingInputs, type OpenedInput } from '../../input/input.ts';
 import type { PageMap } from '../inspect/db/map-cells.ts';
 import { mapOf } from '../inspect/db/map.ts';
 import { readOpenedDatabase } from '../inspect/db/reading.ts';
@@ -50,11 +50,8 @@ export interface Figures {
 const ignore = (): void => {};
 
 /** Reads the inputs. Throws if one of them is missing or cannot be accessed. */
-export async function gatherFigures(
-  path: string,
-  options: FigureOptions,
-  context: Context,
-): Promise<Figures> {
+export async function gatherFigures(path: string, options: FigureOptions, outer: Context): Promise<Figures> {
+  await using context = sharingInputs(outer);
   const { other, walDir, depth = 2, registryPrefix = '/registry' } = options;
   const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
   const figures = await inspect(path, { grouping, walDir }, context);

@@ -15,7 +15,7 @@ import { DATABASE_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
-import { type OpenedInput, openInput } from '../../input/input.ts';
+import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
 import { describePeers } from '../../member/membership.ts';
 import { memberAround } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
@@ -113,7 +113,8 @@ export async function restoreSnapshot(
   context: Context,
 ): Promise<RestoreReport> {
   const open = options.acceptsLoss ? openDamagedInput : openInput;
-  using input = await open(path, { walDir: options.sourceWalDir }, context);
+  await using sharing = sharingInputs(context);
+  using input = await open(path, { walDir: options.sourceWalDir }, sharing);
   return await input.withDisplayPaths(restoreOpened(input, options));
 }
 

@@ -113,6 +113,12 @@ test('wraps around the event ring buffer', () => {
   );
 });
 
+test('finds a hidden key, which 3.6 overlooks', () => {
+  const Root = { Children: { 1: { Children: { '_coreos.com': { Value: 'x', Children: null } } } } };
+  const { customPaths, examplePath } = decodeV2Store(bytesOf({ Root, CurrentIndex: 9 }));
+  assert.deepEqual([customPaths, examplePath], [[], '/1/_coreos.com']);
+});
+
 test('detects custom content like 3.6', () => {
   const dir = (children: object): object => ({ Children: children });
   const leaf = { Value: 'x', Children: null };
