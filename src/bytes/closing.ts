@@ -11,11 +11,11 @@ export function disposableList<T extends Disposable>(...items: T[]): T[] & Dispo
 }
 
 /** Returns a value for `using` that calls `release` at the end of the scope. */
-export function deferred(release: () => void): Disposable {
+export function onDispose(release: () => void): Disposable {
   return { [Symbol.dispose]: release };
 }
 
-/** Like {@link deferred}, for `await using`. */
-export function deferredAsync(release: () => Promise<void>): AsyncDisposable {
+/** Like {@link onDispose}, for `await using`. */
+export function onAsyncDispose(release: () => Promise<void>): AsyncDisposable {
   return { [Symbol.asyncDispose]: release };
 }

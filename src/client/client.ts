@@ -1,5 +1,5 @@
 /** A client of an etcd cluster, with failover, deadlines and retries. See docs/client.md. */
-import { deferred } from '../bytes/closing.ts';
+import { onDispose } from '../bytes/closing.ts';
 import type { Message, MessageInit } from '../format/proto/field.ts';
 import type { WatchCreateRequest } from '../format/proto/watchpb.ts';
 import {
@@ -53,7 +53,7 @@ export class Client {
       timeoutMs: options.timeoutMs ?? this.#options.callTimeoutMs,
       requiresLeader: options.requiresLeader ?? this.#prefersLeader(method, request, options),
     });
-    using _ = deferred(() => attempts.end());
+    using _ = onDispose(() => attempts.end());
     for (;;) {
       const { channel, call } = await attempts.next();
       try {
@@ -73,7 +73,7 @@ export class Client {
     const { path, message, response } = encodeCall(method, request);
     const attempts = this.#start(method, options);
     let canRetry = true;
-    using _ = deferred(() => attempts.end());
+    using _ = onDispose(() => attempts.end());
     for (;;) {
       const { channel, call } = await attempts.next();
       try {

@@ -1,5 +1,5 @@
 /** A watch that continues on another connection after a failure, without missing or repeating an event. */
-import { deferred } from '../bytes/closing.ts';
+import { onDispose } from '../bytes/closing.ts';
 import type { MessageInit } from '../format/proto/field.ts';
 import { event } from '../format/proto/mvccpb.ts';
 import {
@@ -65,7 +65,7 @@ export class Watch implements AsyncIterable<WatchResponse> {
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void> {
     const { signal, onFailure, requiresLeader = true } = this.#options;
     const attempts = new Attempts(this.#pool, 'Watch', { signal, onFailure, requiresLeader });
-    using _ = deferred(() => attempts.end());
+    using _ = onDispose(() => attempts.end());
     for (;;) {
       const { channel, call } = await attempts.next();
       try {

@@ -4,7 +4,7 @@
  */
 import { copyFileSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { deferred } from '../bytes/closing.ts';
+import { onDispose } from '../bytes/closing.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { CorruptError, describeWhere, RefusedError, ToolError } from '../errors.ts';
@@ -143,7 +143,7 @@ async function damageAndFind(path: string, directory: string, context: Context):
   const copy = join(directory, 'one-bit-flipped.db');
   copyFileSync(path, copy);
   const fd = context.disk.openForUpdate(copy);
-  using _file = deferred(() => context.disk.close(fd));
+  using _file = onDispose(() => context.disk.close(fd));
   context.disk.write(fd, Uint8Array.of(byteAt(path, offset) ^ 1), offset);
   const report = await verifySnapshot(copy, {}, context);
   const found = report.findings.find((finding) => finding.where.page !== undefined);

@@ -2,7 +2,7 @@
  * Fills a staged bbolt file, either by a rewrite or by a copy with edits, then syncs and verifies it. A file must be
  * verified before it is committed.
  */
-import { deferred } from '../bytes/closing.ts';
+import { onDispose } from '../bytes/closing.ts';
 import type { Disk } from '../bytes/disk/disk.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import { withFinalNames } from '../bytes/disk/temporary-name.ts';
@@ -80,7 +80,7 @@ export async function createFile<T>(
   fill: (file: NewFile) => Promise<T>,
 ): Promise<T> {
   const fd = disk.create(path, FILE_MODE);
-  using _ = deferred(() => disk.close(fd));
+  using _ = onDispose(() => disk.close(fd));
   return await fill({ disk, fd, path });
 }
 

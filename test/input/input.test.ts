@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { type Finding, ToolError, UnsupportedError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { openInput } from '../../src/input/input.ts';
+import { openInput, sharingInputs } from '../../src/input/input.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
@@ -209,4 +209,19 @@ test('offers only paths that select one database of an archive', async () => {
   await assert.rejects(openInput(path, {}, context), {
     hint: `give one of them: ${path}/member, ${path}/old.db`,
   });
+});
+
+test('reads a stream once for an operation that opens it twice', async () => {
+  const command = `cat ${given('shared.db', backup)} && rm ${join(folder, 'shared.db')}`;
+  await using sharing = sharingInputs(context);
+  for (let count = 0; count < 2; count++) {
+    using input = await openInput(command, { isCommand: true }, sharing);
+    assert.equal(statSync(input.path).size, backup.length);
+  }
+});
+
+test('points to the WAL beside a database that is selected in an archive', async () => {
+  const member = `${fixture('tail/tail-before-3.6.tar.gz')}/tail-3.6/member`;
+  const { next } = await verifySnapshot(`${member}/snap/db`, {}, context);
+  assert.deepEqual(next.step, { kind: 'check-member', path: member });
 });

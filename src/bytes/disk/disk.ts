@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
-import { deferred } from '../closing.ts';
+import { onDispose } from '../closing.ts';
 import { ioError } from './io-error.ts';
 
 export interface Disk {
@@ -108,7 +108,7 @@ export function realDisk(): Disk {
     syncDirectory: (path) =>
       attempt('fsync', path, () => {
         const fd = fs.openSync(path, 'r');
-        using _ = deferred(() => fs.closeSync(fd));
+        using _ = onDispose(() => fs.closeSync(fd));
         fs.fsyncSync(fd);
       }),
   };

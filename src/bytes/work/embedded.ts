@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { getRawAsset } from 'node:sea';
 import { Worker } from 'node:worker_threads';
-import { deferred } from '../closing.ts';
+import { onDispose } from '../closing.ts';
 
 /** JSON object with the code of each worker by file name. Only `packaging/bundle.mjs` defines it. */
 declare const EMBEDDED_WORKERS: string | undefined;
@@ -23,7 +23,7 @@ export function spawnWorker(file: URL): Worker {
 export function loadEmbeddedAddon(name: string): unknown {
   const bytes = new Uint8Array(getRawAsset(name) as ArrayBuffer);
   const folder = mkdtempSync(join(tmpdir(), 'etcdkit-addon-'));
-  using _ = deferred(() => rmSync(folder, { recursive: true, force: true }));
+  using _ = onDispose(() => rmSync(folder, { recursive: true, force: true }));
   const addon = { exports: {} };
   writeFileSync(join(folder, name), bytes);
   process.dlopen(addon, join(folder, name));

@@ -6,7 +6,7 @@ import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process'
 import { readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { deferredAsync } from '../closing.ts';
+import { onAsyncDispose } from '../closing.ts';
 import { ToolError } from '../../errors.ts';
 
 /** Time between SIGTERM and SIGKILL. */
@@ -167,7 +167,7 @@ export async function* commandOutput(
   options: CommandOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
   const running = new RunningCommand(command, 'stdout', options);
-  await using _ = deferredAsync(() => running.stop());
+  await using _ = onAsyncDispose(() => running.stop());
   yield* running.child.stdout! as AsyncIterable<Uint8Array>;
   const problem = await running.problem;
   if (problem !== undefined) throw running.failure(problem);

@@ -1,6 +1,6 @@
 /** Inflates one deflate stream with `node:zlib` on the thread pool, and finds where the stream ends. */
 import { createInflateRaw } from 'node:zlib';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 
@@ -21,7 +21,7 @@ export async function* inflate(
     failure = error;
     wake();
   });
-  using _ = deferred(() => stream.destroy());
+  using _ = onDispose(() => stream.destroy());
   for (;;) {
     const offset = input.position;
     const chunk = await input.some();

@@ -3,7 +3,7 @@
  * bytes. Memory use is constant, and nothing is written except a scratch file for a zip from standard input.
  */
 import { basename } from 'node:path';
-import { deferredAsync } from '../../bytes/closing.ts';
+import { onAsyncDispose } from '../../bytes/closing.ts';
 import { extentChunks, STDIN, stdinChunks } from '../../bytes/disk/chunks.ts';
 import { type Disk, realDisk } from '../../bytes/disk/disk.ts';
 import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
@@ -116,7 +116,7 @@ async function* gzipParts(
   { archive, name, start }: { archive: Archive; name: string; start: Uint8Array },
 ): AsyncGenerator<Part> {
   const input = new ChunkReader(chunks);
-  await using _ = deferredAsync(() => input.close());
+  await using _ = onAsyncDispose(() => input.close());
   if (isTarStart(await input.peek(START_SIZE))) yield* tarParts(input, archive);
   else yield* onlyPart(input, { archive, name: nameOfContent(name, start), sizeBytes: undefined });
 }

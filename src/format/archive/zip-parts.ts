@@ -4,7 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type * as Yauzl from 'yauzl';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import { type Extent, extentChunks, type Pace } from '../../bytes/disk/chunks.ts';
 import { ToolError, UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
@@ -41,7 +41,7 @@ export async function* zipParts(source: Extent, archive: Archive, pace: Pace): A
     return;
   }
   const entries = zip.eachEntry();
-  using _ = deferred(() => zip.close());
+  using _ = onDispose(() => zip.close());
   for (;;) {
     const { done, value: entry } = await entries.next().catch((error: unknown) => {
       throw zipError(error, archive, Number(zip.readEntryCursor));

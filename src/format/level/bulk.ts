@@ -4,7 +4,7 @@
  * be built inside the directory of the database that they replace.
  */
 import { join } from 'node:path';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
@@ -127,7 +127,7 @@ export class LevelBulkWriter {
 
   #writeFile(name: string, content: Uint8Array): void {
     const fd = this.#disk.create(join(this.#path, name), FILE_MODE);
-    using _ = deferred(() => this.#disk.close(fd));
+    using _ = onDispose(() => this.#disk.close(fd));
     this.#disk.write(fd, content, 0);
     this.#disk.sync(fd);
   }

@@ -2,7 +2,7 @@
  * Creates a segment, or appends records after the last intact record of an existing one. Frames, running CRC and
  * padding match etcd's (etcd v3.6 server/storage/wal/encoder.go).
  */
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { Writer } from '../../bytes/memory/writer.ts';
@@ -127,7 +127,7 @@ export class SegmentWriter {
 
   /** Flushes, syncs and closes the file. */
   close(): void {
-    using _ = deferred(() => this.#disk.close(this.#fd));
+    using _ = onDispose(() => this.#disk.close(this.#fd));
     this.#flush();
     this.#disk.sync(this.#fd);
   }

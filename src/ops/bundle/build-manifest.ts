@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -72,7 +72,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   );
   // Large files are hashed on another thread while the check runs.
   const hashing = new Hashing(files, cuts);
-  using _ = deferred(() => hashing.stop());
+  using _ = onDispose(() => hashing.stop());
   const report = await check(options, context);
   const damage = damageOf(
     opened?.withDisplayPaths(report) ?? report,

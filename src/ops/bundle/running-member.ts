@@ -3,7 +3,7 @@
  * copied up to its last complete record.
  */
 import { join } from 'node:path';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import { extentChunks } from '../../bytes/disk/chunks.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
@@ -32,7 +32,7 @@ export async function fetchDatabase(
   { disk, signal, progress }: Context,
 ): Promise<void> {
   const fd = disk.create(path, FILE_MODE);
-  using _ = deferred(() => disk.close(fd));
+  using _ = onDispose(() => disk.close(fd));
   const pacer = new Pacer({ signal, progress: progress?.('fetching') });
   const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
   const { sizeBytes } = await receiveBackup(server, { write }, pacer, signal);
@@ -161,7 +161,7 @@ async function copyStart(
   using source = openFile(from);
   const size = sizeBytes ?? source.size;
   const fd = disk.create(to, FILE_MODE);
-  using _ = deferred(() => disk.close(fd));
+  using _ = onDispose(() => disk.close(fd));
   let at = 0;
   for await (const chunk of extentChunks(source, { to: size, signal })) {
     disk.write(fd, chunk, at);

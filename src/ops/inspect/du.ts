@@ -1,5 +1,5 @@
 /** `du`: shows the space usage of a database, accounts for every byte of the file, and forecasts its minimum size. */
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { accountOthers, accountUnread } from '../../check/unread-files.ts';
 import type { Finding, FindingSink } from '../../errors.ts';
@@ -241,7 +241,7 @@ async function count(
   see?: (entry: KeyEntry) => void,
 ): Promise<Tally> {
   const tally = new Tally(options);
-  using _ = deferred(() => directory.close());
+  using _ = onDispose(() => directory.close());
   await eachKey(directory.entries({ isSorted: false }), pacer, (entry) => {
     tally.add(entry);
     see?.(entry);

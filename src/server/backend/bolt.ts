@@ -2,7 +2,7 @@
  * A writable backend in a bbolt file. If the disk is full, a commit changes nothing, and the next commit writes the
  * same changes again.
  */
-import { closing, deferred } from '../../bytes/closing.ts';
+import { closing, onDispose } from '../../bytes/closing.ts';
 import { entryAt } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
@@ -179,7 +179,7 @@ class BoltEngine implements Engine<FileView> {
   }
 
   async close(): Promise<void> {
-    using _ = deferred(() => this.#lock?.release());
+    using _ = onDispose(() => this.#lock?.release());
     this.#editor.close();
   }
 }

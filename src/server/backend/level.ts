@@ -5,7 +5,7 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { latin1 } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
@@ -238,7 +238,7 @@ class LevelEngine implements Engine {
   }
 
   async close(): Promise<void> {
-    using _ = deferred(() => this.#lock?.release());
+    using _ = onDispose(() => this.#lock?.release());
     this.#endReading();
     await this.#database.close();
   }

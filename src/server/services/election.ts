@@ -1,5 +1,5 @@
 /** The v3election service. etcd v3.6 server/etcdserver/api/v3election. */
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import * as messages from '../../format/proto/concurrency-services.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
@@ -160,7 +160,7 @@ class Election {
       }
       waker.wake();
     });
-    using _ = deferred(stop);
+    using _ = onDispose(stop);
     while (!call.signal.aborted) {
       const answer = untold.shift();
       if (answer) {

@@ -2,7 +2,7 @@
  * The standard gRPC health service for load balancers and probes.
  * https://github.com/grpc/grpc/blob/master/doc/health-checking.md
  */
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import {
   healthCheckRequest,
   healthCheckResponse,
@@ -63,7 +63,7 @@ async function watch(health: Health, status: () => ServingStatus, call: Stream):
   const waker = new Waker();
   const stop = health.listen(() => waker.wake());
   call.signal.addEventListener('abort', () => waker.wake(), { once: true });
-  using _ = deferred(stop);
+  using _ = onDispose(stop);
   for (let last: ServingStatus | undefined; !call.signal.aborted; await waker.wait()) {
     const now = status();
     if (now === last) continue;

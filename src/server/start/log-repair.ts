@@ -3,7 +3,7 @@
  * etcd v3.6 server/storage/wal/repair.go.
  */
 import { existsSync } from 'node:fs';
-import { deferred } from '../../bytes/closing.ts';
+import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
@@ -25,7 +25,7 @@ export async function repairLog({ path, offset, reason }: Cut, { disk, pacer, lo
   if (existsSync(broken)) disk.remove(broken);
   await copy(path, broken, { disk, pacer });
   const fd = disk.openForUpdate(path);
-  using _ = deferred(() => disk.close(fd));
+  using _ = onDispose(() => disk.close(fd));
   disk.truncate(fd, offset);
   disk.sync(fd);
   log?.info({ path, copy: broken }, 'repaired');

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { deferredAsync } from '../../bytes/closing.ts';
+import { onAsyncDispose } from '../../bytes/closing.ts';
 import { entryAt, listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { isLockedByOther, type Lock, lockExclusive } from '../../bytes/disk/lock.ts';
@@ -55,7 +55,7 @@ export async function openMember(options: OpenMemberOptions): Promise<OpenedMemb
       ...started,
       paths,
       async release() {
-        await using _ = deferredAsync(() => started.backend.close());
+        await using _ = onAsyncDispose(() => started.backend.close());
         sayCommitted(started);
         await started.log.close();
       },

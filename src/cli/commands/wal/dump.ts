@@ -1,5 +1,5 @@
 /** The `wal dump` command. */
-import { deferred } from '../../../bytes/closing.ts';
+import { onDispose } from '../../../bytes/closing.ts';
 import { UsageError } from '../../../errors.ts';
 import type { WalDumpOptions } from '../../../ops/inspect/wal/dump.ts';
 import type { EntryType } from '../../../ops/inspect/wal/entry.ts';
@@ -125,7 +125,7 @@ async function dumpSimple(call: DumpCall, options: WalDumpOptions): Promise<void
   const { startIndex, types } = options;
   let count = 0;
   const { dumpEntries } = await import('../../../ops/inspect/wal/dump.ts');
-  using _ = deferred(() => decoder?.stop());
+  using _ = onDispose(() => decoder?.stop());
   await dumpEntries(call.operands[0]!, options, context, {
     head: (head) => writeBuffered(logHeadText(head, { startIndex, isDecoded: decoder !== undefined })),
     entry: (entry) => {

@@ -5,7 +5,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { deferred } from '../../../bytes/closing.ts';
+import { onDispose } from '../../../bytes/closing.ts';
 import type { Disk } from '../../../bytes/disk/disk.ts';
 import { openFile, prefixOf } from '../../../bytes/disk/source.ts';
 import { encodeMember, type Member } from '../../../format/proto/member-json.ts';
@@ -46,7 +46,7 @@ function writeSnap(disk: Disk, { cluster, target, snapDir }: RestoredFiles): voi
   const data = v2StoreBytes({ members, removedMembers: [] }, target);
   const bytes = snapBytes({ ...place, confState: plannedConfState(members), data }, TRAITS[target].zeros);
   const fd = disk.create(snapPath(snapDir, place), SNAP_MODE);
-  using _ = deferred(() => disk.close(fd));
+  using _ = onDispose(() => disk.close(fd));
   disk.write(fd, bytes, 0);
   disk.sync(fd);
 }
