@@ -293,12 +293,7 @@ export async function findForeignWal({
     const { wal } = member?.wal ?? wals[0] ?? {};
     if (!wal || !live || live.damaged.size > 0 || !schemaTraitsOf(live.schema).keepsBucketsCurrent) continue;
     const { schema } = live;
-    const isNewcomer = wal.cluster.events.some(
-      (event) =>
-        event.kind === 'change' &&
-        event.index > live.index! &&
-        event.change.nodeId === wal.reader.metadata?.nodeId,
-    );
+    const isNewcomer = hasJoinedAfter(wal, live);
     const memberTree = databases.find((other) => other.member && other.live)?.live;
     const isNewer = memberTree?.isOpenEnded === false && live.revision > memberTree.revision;
     // A restore starts the indexes again, and it can keep the member ids.
@@ -326,4 +321,15 @@ export async function findForeignWal({
     if (!isExcused) return foreignWal({ file: name, wal });
   }
   return undefined;
+}
+
+/** Returns whether the WAL shows that its member was added after a state, or has a peer that the state lists. */
+function hasJoinedAfter({ cluster, reader, records }: EffectiveWal, { index, schema }: StateTree): boolean {
+  const isListed = (id: bigint): boolean => schema.members.some((member) => member.id === id);
+  return (
+    cluster.events.some(
+      (event) =>
+        event.kind === 'change' && event.index > index! && event.change.nodeId === reader.metadata?.nodeId,
+    ) || records.some((record) => record.index > index! && record.confState?.voters.some(isListed))
+  );
 }

@@ -51,7 +51,7 @@ function compareSpans(a: EntrySpan, b: EntrySpan, unverified: readonly number[])
 }
 
 /** Returns copies of the records of one revision, or undefined if they are unreadable. */
-function rowsAt(rows: BackendView, revision: number): Pair[] | undefined {
+export function rowsAt(rows: BackendView, revision: number): Pair[] | undefined {
   const range = { from: encodeRevision(revision, 0), to: encodeRevision(revision + 1, 0) };
   try {
     return Array.from(rows.scan('key', range), ({ key, value }) => ({

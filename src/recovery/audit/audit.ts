@@ -13,8 +13,11 @@ import { readUsableSnaps } from '../../member/snap-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Loss } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
+import { rowsAt } from '../../state/shared-history.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
+import { TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
+import { isEdited } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAccounts, auditLeases } from './accounts.ts';
 import type { AuditCase, RecoveryClaim } from './case.ts';
@@ -213,6 +216,11 @@ async function auditRollback(
   source: ProvenSource,
   { claim, result, ownWals, losses, limits, pacer }: AuditCase,
 ): Promise<void> {
+  // Each deletion of an edit has a revision of its own, but no cluster has served the states between them.
+  const origin = source.witness?.origin;
+  const isInEdit = isEdited(origin) && source.revision - result.revision < origin!.changes.length;
+  if (isInEdit && rowsAt(source.rows, result.revision)?.every(({ key }) => key.length === TOMBSTONE_SIZE))
+    losses.push({ kind: 'history', message: `revision ${result.revision} may have only a part of the edit` });
   if (hasRows(result, 'lease')) limits.push(`the leases are those of revision ${source.revision}`);
   const hasAccounts = ACCOUNT_BUCKETS.some((bucket) => hasRows(source, bucket));
   const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
