@@ -1,5 +1,4 @@
 /** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
-import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import type { Source } from '../../bytes/disk/source.ts';
@@ -14,6 +13,7 @@ import type { OpenedInput } from '../../input/input.ts';
 import { listMemberFiles } from '../../input/member-files.ts';
 import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
+import { memberAround } from '../../member/locate.ts';
 import { scanWal } from '../../member/wal-reading.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { isEdited, type Origin, startsHistory } from '../../store/schema/origin.ts';
@@ -125,7 +125,7 @@ export class RecoveryInputs implements Disposable {
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
     if (input.isFile && segments.length === 0) {
       assertStopped(path);
-      if (path.endsWith(join('member', 'snap', 'db')))
+      if (memberAround(path) !== undefined)
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
       const file = await InputDatabase.open(path, undefined, pacer);
       this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });

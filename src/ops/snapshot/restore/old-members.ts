@@ -28,7 +28,7 @@ export async function readOldMembers(paths: readonly string[], context: Context)
   for (const path of paths) {
     using input = await openDamagedInput(path, {}, context);
     const cluster = await readDirectoryCluster(input);
-    if (!input.isDirectory && !path.endsWith('member/snap/db')) continue;
+    if (input.kind === 'backup') continue;
     const schema = schemaOrEmpty(input.files.database);
     if (!cluster) {
       // Without raft's files, the rows of the database are the best evidence.
