@@ -331,7 +331,7 @@ function factsOf(
     !walk.incomplete.has('schema') &&
     !findings.some((one) => one.severity !== 'note' && one.where.bucket === bucket);
   const facts: Facts = {
-    ...versionFacts(state, { isComplete: !walk.incomplete.has('schema') }),
+    ...versionFacts(state, { isComplete: isCounted('meta') }),
     ...(isCopy ? {} : { pageSize: bolt.live.pageSize, txid: String(bolt.live.txid) }),
     ...(isCounted('members') && { members: state.members.length }),
     ...(isCounted('lease') && { leases: walk.leases.count }),
@@ -339,7 +339,8 @@ function factsOf(
   const compactRevision = compactRevisionOf(walk.marks);
   if (compactRevision >= 0) facts.compactRevision = compactRevision;
   // Counts of a part of the records would look like those of a smaller database.
-  if (history && bolt.bucket('key') && !walk.incomplete.has('content')) {
+  const hasUnreadRecord = findings.some(({ code }) => code === 'mvcc.value' || code === 'mvcc.revision-key');
+  if (history && bolt.bucket('key') && !walk.incomplete.has('content') && !hasUnreadRecord) {
     facts.revision = Math.max(history.revision, compactRevision, EMPTY_STORE_REVISION);
     facts.keys = history.liveKeyCount;
     facts.records = history.recordCount;

@@ -1,6 +1,7 @@
 /** Reads the state that decides whether a server starts from a member: small buckets, .snap files and the WAL. */
 import { join } from 'node:path';
 import type { WarningLog } from '../bytes/disk/staging.ts';
+import { plural } from '../bytes/text/humanize.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
@@ -22,7 +23,7 @@ export interface MigrationPaths {
   walDir: string;
 }
 
-/** Reads the WAL. Throws on damage that would stop a server, but accepts a torn tail. */
+/** Reads the WAL. Throws on damage that would stop a server or cost it records, but accepts a torn last write. */
 export async function readWal(walDir: string, pacer: Pacer): Promise<EffectiveWal> {
   const { segments } = listSegments(walDir);
   if (segments.length === 0) {
@@ -38,7 +39,11 @@ export async function readWal(walDir: string, pacer: Pacer): Promise<EffectiveWa
 /** Like {@link readWal}, for the given segments. */
 export async function readSegments(segments: readonly Segment[], pacer: Pacer): Promise<EffectiveWal> {
   try {
-    return await EffectiveWal.scan(segments, { pacer });
+    const wal = await EffectiveWal.scan(segments, { pacer });
+    const { file, offset, intactAfter } = wal.reader.end!;
+    if (intactAfter === 0) return wal;
+    const message = `a server cuts off ${plural(intactAfter, 'intact record')} behind a broken one`;
+    throw new CorruptError('wal.torn', message, { where: { file, offset } });
   } catch (error) {
     throw error instanceof CorruptError ? unreadable(error) : error;
   }

@@ -27,7 +27,7 @@ export interface Snap extends SnapPoint {
 
 export interface BrokenSnap {
   name: string;
-  error: CorruptError;
+  error: ToolError;
 }
 
 /** The content of `member/snap`. All lists are in the order in which servers try them: newest name first. */
@@ -57,7 +57,9 @@ export function readSnapDirectory(snapDir: string): SnapDirectory {
     try {
       directory.snaps.push(readSnap(join(snapDir, name)));
     } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
+      // A server also skips a link without a target, and may have purged the file since it was listed.
+      const isGone = error instanceof ToolError && error.code === 'io.not-found';
+      if (!isGone && !(error instanceof CorruptError)) throw error;
       directory.brokenSnaps.push({ name, error });
     }
   }

@@ -88,7 +88,8 @@ export function obstaclesAsIs(target: MinorVersion, member: MemberState, limits?
   const obstacles = obstaclesTo(target, member, limits);
   if (!traitsOf(target).hasStorageVersion || obstacles.some(({ kind }) => kind === 'start')) return obstacles;
   if (schema.consistentIndex === undefined && schema.members.length > 0) {
-    const message = 'the database lists members but has no consistent index, so they would be added twice';
+    const message =
+      'the database lists members but has no consistent index, so etcd exits or applies the WAL twice';
     obstacles.unshift({ kind: 'start', severity: 'fatal', message });
   }
   const storage = newerStorage(target, schema);

@@ -151,7 +151,9 @@ export class Archive {
     const entryName = normalName(name);
     const isRepeated = this.#names.has(entryName);
     const problem = this.#names.add({ entryName, partName });
-    if (problem !== undefined) this.leaveOut(name, problem, where);
+    // `x` and `x.gz` are both intact, and collide only here.
+    const isRenamed = partName !== entryName || this.#names.has(`${entryName}.gz`);
+    if (problem !== undefined) this.leaveOut(name, problem, where, isRenamed ? 'unsupported' : undefined);
     else if (isRepeated) {
       const message = `${quoteName(name)} occurs again; the later entry is used`;
       this.note({ code: 'bundle.entry', severity: 'note', message, where: { ...where, field: partName } });

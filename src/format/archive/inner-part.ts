@@ -8,12 +8,15 @@ import type { Part } from './part.ts';
 
 /** Number of bytes examined to detect gzip. It is enough for any gzip header without a long comment. */
 const START_SIZE = 512;
+const MEMBER_FILE = /(?:^|\/)member\/(?:snap|wal)\/[^/]+$/;
 
 /** Returns the decompressed `part` if it is gzip, else `part` itself. `input` must be at its first byte. */
 export async function partWithin(
   part: Part,
   { input, archive }: { input: ChunkReader; archive: Archive },
 ): Promise<Part> {
+  // etcd opens the files of a member as they are.
+  if (MEMBER_FILE.test(part.name)) return part;
   let start: Uint8Array;
   try {
     start = await input.peek(Math.min(part.sizeBytes ?? START_SIZE, START_SIZE));

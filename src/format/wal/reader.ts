@@ -178,10 +178,20 @@ export class WalReader {
       const { offset } = reader;
       const record = reader.next();
       const isBroken = record ? record.fault !== undefined : isBrokenEnd(reader.end!);
-      const trueEnd =
-        isBroken && this.#options.readsPastTear ? endByContent(source, offset, before) : undefined;
-      if (trueEnd !== undefined) {
-        this.#damage('wal.record.length', 'the length of a record is damaged', { file: this.#path, offset });
+      // A damaged length can reach into the preallocated zeros, and then looks like a torn write.
+      const tear = isBroken && isLast ? tearAt(record, reader.end) : undefined;
+      const { readsPastTear } = this.#options;
+      const trueEnd = tear || (isBroken && readsPastTear) ? endByContent(source, offset, before) : undefined;
+      if (trueEnd !== undefined && (readsPastTear || trueEnd < source.size)) {
+        if (readsPastTear)
+          this.#damage('wal.record.length', 'the length of a record is damaged', {
+            file: this.#path,
+            offset,
+          });
+        else {
+          this.#breakOff(tally, tear!, before, isLast);
+          tally.intactAfter++;
+        }
         tally.skippedBytes += trueEnd - offset;
         reader = new SegmentReader(source, { offset: trueEnd, window: reader.window });
         continue;
@@ -192,7 +202,8 @@ export class WalReader {
           break;
         }
         this.#breakOff(tally, reader.end!, before, isLast);
-        const at = this.#options.findings && findFrame(source, reader.offset + FRAME_WORD_SIZE);
+        const isSearched = tally.isCut || this.#options.findings !== undefined;
+        const at = isSearched ? findFrame(source, reader.offset + FRAME_WORD_SIZE) : undefined;
         if (at === undefined) break;
         found = { file: this.#path, offset: at, isTied: false };
         this.searches.push(found);
@@ -389,6 +400,12 @@ export class WalReader {
  */
 export function highestIndex(snapshots: readonly WalSnapshot[]): number {
   return snapshots.reduce((highest, { index }) => Math.max(highest, index), 0);
+}
+
+/** Returns the tear that a server sees in a broken frame whose length was written. */
+function tearAt(record: WalRecord | undefined, end: SegmentEnd | undefined): SegmentEnd | undefined {
+  if (record) return record.fault!.hasZeroSector ? tornEnd(record.offset, record.fault!.message) : undefined;
+  return end!.isTruncated ? end : undefined;
 }
 
 const NOTHING = new Uint8Array();

@@ -2,6 +2,7 @@
 import { isThere } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
+import { CorruptError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { openBase } from '../../state/base.ts';
@@ -46,6 +47,7 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   });
   // The hash of a rebuilt state would hide that etcd serves other data.
   if (base.damage) throw advised(base.damage, path);
+  if (base.loss) throw advised(new CorruptError('log.tail', base.loss), path);
   const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
   for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
   const leaves = state

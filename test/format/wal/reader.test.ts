@@ -243,6 +243,14 @@ test('reports a torn write as a note, unless intact records follow it', () => {
   // Each entry takes 32 bytes.
   const hole = changed(whole, 0, (bytes) => bytes.fill(0, size - 64, size - 32));
   assert.deepEqual(severities(hole), ['lossy wal.torn']);
+  for (const offset of [size - 64, size - 32]) {
+    // The wrong length reaches into the preallocated zeros.
+    const long = changed(whole, 0, (bytes) => {
+      bytes[offset + 1]! ^= 0x10;
+      return Buffer.concat([bytes, Buffer.alloc(8192)]);
+    });
+    assert.deepEqual(severities(long), ['lossy wal.torn']);
+  }
 });
 
 test('delivers each raw record before its event if requested', () => {

@@ -131,6 +131,13 @@ export function judgeCompleteness(
     const reason = `the WAL of ${ahead.path} goes further, to ${placeText(ahead.last!)}`;
     return { isComplete: false, reason };
   }
+  // An entry that any input has applied or committed was in the WALs of a majority, whatever is left of them.
+  const informed = [best, ...others].find((member) => knownCommitOf(member) > last.index);
+  if (informed)
+    return {
+      isComplete: false,
+      reason: `${informed.path} shows that entry ${knownCommitOf(informed)} is committed`,
+    };
   // A restore and `--force-new-cluster` keep the ids, so a member that only seems to lag may have its own writes.
   const stranger = uncompared.find((member) => member !== best && member.last && member.damageCount === 0);
   if (stranger)
@@ -144,6 +151,9 @@ export function judgeCompleteness(
   const judged = [best.voterIds, best.committedVoterIds].map((voters) => judgeVoters(voters, witnessIds));
   return judged.find(({ isComplete }) => !isComplete) ?? judged[0];
 }
+
+const knownCommitOf = ({ applied, commit = 0 }: ComparedMember): number =>
+  Math.max(applied?.index ?? 0, commit);
 
 /**
  * An acknowledged write is in the WALs of a majority of the voters. If the voters that were not compared are fewer than a

@@ -1,11 +1,11 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
 import { verify } from '../../../check/verify.ts';
-import { affectedBy, type ErrorCode, type Finding } from '../../../errors.ts';
+import { type ErrorCode, type Finding } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
 import type { UpgradeInput } from './input.ts';
 
-/** Codes of the layer `log` that hold for every target version, besides those that affect the base. */
-const DISAGREEMENTS: readonly ErrorCode[] = ['agreement.entry', 'log.tail', 'schema.membership'];
+/** Codes of the findings that the caller judges for the target version. */
+const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 
 /**
  * Verifies the data and summarizes any damage in a single finding. A running member is not verified, because its files
@@ -17,17 +17,13 @@ export async function judgeData(
 ): Promise<{ isChecked: boolean; findings: Finding[] }> {
   if (isRunning) return { isChecked: false, findings: [] };
   const report = await verify(input.memberDir ?? input.database, {
-    layers: ['file', 'pages', 'content', 'log'],
     walDir: input.walDir,
     databaseCopy: input.database,
     signal,
     progress: progress?.('checking the data'),
   });
-  // The other findings about the WAL depend on the target version, so the caller reports them.
   const [first, ...rest] = report.findings.filter(
-    ({ severity, layer, code }) =>
-      severity !== 'note' &&
-      (layer !== 'log' || affectedBy({ code }) === 'base' || DISAGREEMENTS.includes(code)),
+    ({ severity, code }) => severity !== 'note' && !JUDGED_BY_TARGET.includes(code),
   );
   if (!first) return { isChecked: report.verdict !== 'CHANGED WHILE READ', findings: [] };
   const { code, severity, where, message } = first;

@@ -1,6 +1,6 @@
 /** The changes that `edit` can make. The same input and the same changes give the same backup. */
 import { createHash } from 'node:crypto';
-import { prefixEnd, showBytes } from '../../../bytes/memory/order.ts';
+import { fromLatin1, latin1, prefixEnd, showBytes } from '../../../bytes/memory/order.ts';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { ToolError } from '../../../errors.ts';
 import { encodeBase64, hashSync } from '../../../format/bcrypt.ts';
@@ -41,7 +41,7 @@ export function makeChanges(changes: EditChanges, state: EditedState): string[] 
   const { revokeLeases = [], deleteKeys = [], deletePrefixes = [], compact, password } = changes;
   return [
     ...revokeLeases.flatMap((lease) => (lease === 'expired' ? revokeExpired(state) : revoke(lease, state))),
-    ...deleteKeys.map((key) => deleteKey(key, state)),
+    ...[...new Set(deleteKeys.map((key) => latin1(key)))].map((key) => deleteKey(fromLatin1(key), state)),
     ...deletePrefixes.map((prefix) => deletePrefix(prefix, state)),
     ...(compact === undefined ? [] : [compactTo(compact, state)]),
     ...(changes.disarm ? disarm(state) : []),

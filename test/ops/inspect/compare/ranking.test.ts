@@ -97,5 +97,12 @@ test('reports completeness only if the missing voters are a minority', () => {
     isComplete: false,
     reason: 'the WAL of m3 goes further, to entry 120 of term 3',
   });
+  assert.deepEqual(
+    judge(member(1n), member(2n, { damageCount: 1, applied: { term: 3, index: 101 } }), member(3n)),
+    {
+      isComplete: false,
+      reason: 'm2 shows that entry 101 is committed',
+    },
+  );
   assert.equal(judge(member(1n, { last: undefined })), undefined, 'a backup has no WAL');
 });
