@@ -4,10 +4,12 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
 import { eachPage, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
 import type { Page } from '../format/bolt/page.ts';
+import type { EffectiveWal } from '../member/effective-wal.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { RecordView } from '../store/mvcc/record.ts';
+import type { SchemaState } from '../store/schema/state.ts';
 
 /** The highest revision and consistent index in a file; 0 if there is none. */
 export interface LastPosition {
@@ -87,4 +89,10 @@ function consistentIndexIn({ bytes, start, size }: Page): number {
 /** Returns whether the last record is older than the compaction. A stale page causes that, but so can a last deletion. */
 export function endsBeforeCompaction(source: Source): boolean {
   return lastRecordRevision(new BoltFile(source)) < compactRevisionOf(readMarks(new BoltFile(source)));
+}
+
+/** Returns whether the previous commit has applied a later entry of the WAL than the last one, whose root is then stale. */
+export function hasStaleRoot(live: SchemaState, older: SchemaState | undefined, wal: EffectiveWal): boolean {
+  const index = older?.consistentIndex ?? 0;
+  return index > (live.consistentIndex ?? 0) && wal.termAt(index) === (older!.term ?? -1);
 }

@@ -143,7 +143,7 @@ describe('cluster version entries', () => {
 test('reports that members without a consistent index would be added twice', async (t) => {
   const members = metaRows({ consistent_index: undefined });
   const { starts } = await judge(t, { database: { buckets: { meta: members } } });
-  assertStarts(starts, [0, 0, /would be added twice/, /would be added twice/]);
+  assertStarts(starts, [0, 0, /applies the WAL twice/, /applies the WAL twice/]);
   const empty = await judge(t, { database: { buckets: { meta: members, members: [] } } });
   assertStarts(empty.starts, [0, 0, 0, 0]);
 });

@@ -134,7 +134,7 @@ export const GATE = [
 
   ...within(
     'fuzz',
-    'advice agreement backend-damage bad-input bundle-verdicts damage diff-damage inspect-damage',
+    'advice agreement backend-damage bad-input bundle-verdicts commands-agree damage diff-damage inspect-damage',
   ),
   ...within(
     'fuzz',
@@ -153,7 +153,7 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
     ...within('oracle', 'disasters migrate api restore defrag take-over edit'),
     'cli/golden',
     ...within('crash', 'log-faults faults log-power backend-faults backend-power level-rebuild'),
-    ...within('fuzz', 'simulation faulty-planner bundle-verdicts recover advice'),
+    ...within('fuzz', 'simulation faulty-planner commands-agree bundle-verdicts recover advice'),
     ...[
       'check/*',
       'server/transport/*',

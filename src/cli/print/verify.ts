@@ -109,7 +109,9 @@ function describeContent({ kind, facts, layers }: VerifyReport): string {
     const never = facts.members === undefined ? 'compaction unknown' : 'never compacted';
     const compact = facts.compactRevision === undefined ? never : `compacted at ${facts.compactRevision}`;
     parts.push(`revision ${facts.revision} (${compact})`, `${facts.keys} keys in ${facts.records} records`);
-  } else if (layers.some(({ layer, status }) => layer === 'content' && status === 'incomplete'))
+  } else if (
+    layers.some(({ layer, status, lossy }) => layer === 'content' && (status === 'incomplete' || lossy > 0))
+  )
     parts.push('revision and number of keys unknown');
   if (facts.consistentIndex !== undefined) parts.push(`consistent index ${facts.consistentIndex}`);
   if (facts.logEnd !== undefined) {

@@ -24,7 +24,10 @@ import { unsupportedVersionOf } from '../../member/data-version.ts';
 import { readFinalCluster } from '../../member/reader.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
+import { auditResult } from '../../recovery/audit/audit.ts';
+import { claimedSource } from '../../recovery/audit/case.ts';
 import { type Base, openBase } from '../../state/base.ts';
+import { groupByUncertainty } from '../../state/losses.ts';
 import {
   describeDisputed,
   describeReplay,
@@ -41,6 +44,7 @@ import { MvccStore } from '../../store/mvcc/store.ts';
 import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import { describeLosses } from '../recover-summary.ts';
 import { OutputFile } from '../output-file.ts';
 import { formOf } from '../output-name.ts';
 import { assertSchema } from '../snapshot/restore/source.ts';
@@ -214,6 +218,9 @@ async function openMember(
   try {
     assertEditable(base, input);
     const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
+    const claim = { rows, source: claimedSource(base.kind, base.database.source.name), keepsTail: true };
+    const audit = await auditResult(claim, [input], { pacer, disk: input.context.disk });
+    const unproven = describeLosses({ ...audit, affected: groupByUncertainty(audit.keys) });
     const members = (await readFinalCluster(base.schema, input.files, pacer))?.members ?? base.schema.members;
     const former = base.schema.members.filter(({ id }) => members.every((member) => member.id !== id));
     for (const { id } of former) rows.delete('members', Buffer.from(formatId(id)));
@@ -230,8 +237,9 @@ async function openMember(
       assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
       assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
       assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');
+      assertNoLoss('recover.loss', unproven[0], 'edit another member');
     }
-    const losses = [...(v2 ? [v2] : []), ...(isRemoved ? [removal] : [])];
+    const losses = [...unproven, ...(isRemoved ? [removal] : [])];
     return {
       rows,
       source: base.database.source,

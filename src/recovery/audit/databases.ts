@@ -95,9 +95,9 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
 /** Names the keys for which a database that was not used, or not wholly, may have a better record than a PARTIAL result. */
 export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | undefined): Promise<void> {
   const { witnesses, rivals, result, keys, pacer } = audit;
-  // A salvage may have mixed two histories, and a damaged source is no better than another damaged file.
+  // A salvage, or a damaged source, is no better than any other file.
+  const isDoubtful = source ? source.witness?.damage !== undefined : witnesses.databases.length > 1;
   const isMixed = !source && [...rivals.values()].includes('foreign');
-  const isDoubtful = isMixed || source?.witness?.damage !== undefined;
   let live: MvccStore | undefined;
   for (const database of witnesses.databases) {
     const relation = rivals.get(database);
@@ -108,15 +108,16 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
       if (revision > (newest.get(key)?.revision ?? 0)) newest.set(key, { revision, isEqual });
     });
     live ??= await MvccStore.open(new Overlay(result.rows), pacer);
+    const [different, later]: [Uint8Array[], Uint8Array[]] = [[], []];
     for (const [name, { revision, isEqual }] of newest) {
       const key = fromLatin1(name);
       const head = live.heads({ key, end: undefined })[0]?.modRevision;
-      const isDisputed =
-        isMixed || relation === 'foreign'
-          ? !isEqual || head !== revision
-          : !isEqual && revision >= (head ?? (relation ? 0 : Infinity));
-      if (isDisputed) keys.push({ key, doubt: 'conflict' });
+      if (!isEqual || head !== revision) different.push(key);
+      if (!isEqual && revision >= (head ?? (relation ? 0 : Infinity))) later.push(key);
     }
+    // In one history, the result would have the later records of a database that is not ahead of it.
+    const isForeign = relation ? relation === 'foreign' : later.length >= FOREIGN_RECORDS_MIN;
+    for (const key of isMixed || isForeign ? different : later) keys.push({ key, doubt: 'conflict' });
   }
 }
 

@@ -8,7 +8,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, type Finding, ignoreDamage, ToolError } from '../../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
-import { type Metas, readMetas } from '../../format/bolt/meta.ts';
+import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import type { Segment } from '../../format/wal/reader.ts';
@@ -19,7 +19,7 @@ import { isCertainSpan } from '../../member/effective-wal.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { scanWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
-import { endsBeforeCompaction, scanLastPosition } from '../../state/last-position.ts';
+import { endsBeforeCompaction, hasStaleRoot, scanLastPosition } from '../../state/last-position.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
@@ -165,6 +165,10 @@ async function examineDatabase(
 
   const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
   const treeRevision = orUndefined(() => newestRevision(new BoltFile(source)));
+  const older = metas && withOlderMeta(source, metas);
+  const olderSchema = older && member?.wal && orUndefined(() => schemaOfBolt(new BoltFile(older)));
+  if (schema && olderSchema && hasStaleRoot(schema, olderSchema, member.wal!.wal))
+    damage ??= 'its previous commit has applied later entries';
   const pageSize = metas?.pageSize ?? guessPageSize(source);
   const mayBeStale = isTreeIntact && !isSealed && !member?.wal && endsBeforeCompaction(source);
   const scanned = damage || mayBeStale ? await scanLastPosition({ source, pageSize, pacer }) : undefined;

@@ -11,7 +11,12 @@ import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { assertUndamaged } from '../../state/base.ts';
-import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
+import {
+  endsBeforeCompaction,
+  hasStaleRoot,
+  type LastPosition,
+  scanLastPosition,
+} from '../../state/last-position.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { RecordOrigin } from '../pages/found-record.ts';
@@ -156,6 +161,8 @@ export class InputDatabase {
   async #findStaleEnd(pacer: Pacer): Promise<ToolError | undefined> {
     const { live } = this;
     const wal = this.member?.wal?.wal;
+    if (live && wal && hasStaleRoot(live.schema, this.older?.schema, wal))
+      return new CorruptError('agreement.lost-write', 'its previous commit has applied later entries');
     if (!live || !(wal ? (live.index ?? 0) > wal.lastIndex : endsBeforeCompaction(this.lenient)))
       return undefined;
     const isStale = (await this.lastPosition(pacer)).revision > live.revision;

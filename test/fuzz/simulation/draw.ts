@@ -56,7 +56,7 @@ function drawForm(random: Random, input: Input): Input {
   };
 }
 
-function withDamage(random: Random, input: Input): Input {
+export function withDamage(random: Random, input: Input): Input {
   let damaged = input;
   for (let count = random.pick([1, 1, 1, 2, 3, 5]); count > 0; count--) {
     const { files } = damaged;

@@ -1,6 +1,6 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
 import { verify } from '../../../check/verify.ts';
-import { type ErrorCode, type Finding } from '../../../errors.ts';
+import { type ErrorCode, type Finding, ToolError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
 import type { UpgradeInput } from './input.ts';
 
@@ -9,24 +9,32 @@ const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 
 /**
  * Verifies the data and summarizes any damage in a single finding. A running member is not verified, because its files
- * keep changing.
+ * keep changing. `fallback` has the damage that the caller usually describes better, and must report otherwise.
  */
 export async function judgeData(
-  { input, isRunning }: UpgradeInput,
+  { input, isRunning, member }: UpgradeInput,
   { signal, progress }: Context,
-): Promise<{ isChecked: boolean; findings: Finding[] }> {
-  if (isRunning) return { isChecked: false, findings: [] };
+): Promise<{ isChecked: boolean; findings: Finding[]; fallback: Finding[] }> {
+  if (isRunning) return { isChecked: false, findings: [], fallback: [] };
   const report = await verify(input.memberDir ?? input.database, {
     walDir: input.walDir,
     databaseCopy: input.database,
     signal,
     progress: progress?.('checking the data'),
   });
-  const [first, ...rest] = report.findings.filter(
-    ({ severity, code }) => severity !== 'note' && !JUDGED_BY_TARGET.includes(code),
-  );
-  if (!first) return { isChecked: report.verdict !== 'CHANGED WHILE READ', findings: [] };
+  const damage = report.findings.filter(({ severity }) => severity !== 'note');
+  const isJudgedByCaller = ({ layer, code }: (typeof damage)[number]): boolean =>
+    JUDGED_BY_TARGET.includes(code) || (member instanceof ToolError && layer === 'log');
+  return {
+    isChecked: report.verdict !== 'CHANGED WHILE READ',
+    findings: summarize(damage.filter((finding) => !isJudgedByCaller(finding))),
+    fallback: summarize(damage.filter(isJudgedByCaller)),
+  };
+}
+
+function summarize([first, ...rest]: readonly Finding[]): Finding[] {
+  if (!first) return [];
   const { code, severity, where, message } = first;
   const others = rest.length > 0 ? `, and ${rest.length} more` : '';
-  return { isChecked: true, findings: [{ code, severity, where, message: `${message}${others}` }] };
+  return [{ code, severity, where, message: `${message}${others}` }];
 }

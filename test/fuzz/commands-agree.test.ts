@@ -1,0 +1,61 @@
+/** Runs several commands on one simulated, damaged member. None may accept what another one knows to be damaged. */
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { worstOutcome } from '../../src/check/outcome.ts';
+import { verify } from '../../src/check/verify.ts';
+import { ToolError } from '../../src/errors.ts';
+import { plainContext } from '../../src/input/context.ts';
+import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
+import { editDatabase } from '../../src/ops/maintenance/edit.ts';
+import { randomFor } from '../support/mutate.ts';
+import { scratch } from '../support/scratch.ts';
+import { UNSYNCED_DISK } from '../support/simulated-member.ts';
+import { isFull, SEED } from '../support/tier.ts';
+import { withDamage } from './simulation/draw.ts';
+import { drawHistory } from './simulation/history.ts';
+import { describeRecovery, type Recovery, runRecovery } from './simulation/recovery.ts';
+import { stateOf, viewOf } from './simulation/state.ts';
+
+const HISTORY_COUNT = isFull ? 100 : 4;
+const TRIES_PER_HISTORY = 25;
+const context = plainContext({ disk: UNSYNCED_DISK });
+
+function ignoreToolError(error: unknown): undefined {
+  if (!(error instanceof ToolError)) throw error;
+}
+
+/** Returns a sentence for each command that disagrees. */
+async function findDisagreements({ folder, paths: [path], result }: Recovery): Promise<string[]> {
+  const problems: string[] = [];
+  const isGood = worstOutcome([await verify(path!, {})]) === 'good';
+  const options = { to: '3.6', quotaBytes: 0, learnersMax: 9 } as const;
+  const upgrade = await checkUpgrade(path!, options, context).catch(ignoreToolError);
+  if (!isGood && upgrade?.findings.every(({ severity }) => severity === 'note'))
+    problems.push('upgrade check accepts it, but verify does not');
+  if (isGood && !result) problems.push('verify accepts it, but recover fails');
+
+  const output = join(folder, 'edited.db');
+  const edited = await editDatabase(path!, { output, changes: { disarm: true } }, context).catch(
+    ignoreToolError,
+  );
+  const keysHash = edited && stateOf(viewOf(readFileSync(output))).keysHash;
+  if (edited && (result?.verdict === 'PARTIAL' || keysHash !== result?.state.keysHash))
+    problems.push('edit accepts it, but recover does not prove that state');
+  return problems;
+}
+
+for (let history = 0; history < HISTORY_COUNT; history++) {
+  test(`verify, upgrade check, edit and recover agree in history ${history}`, async (t) => {
+    const moments = await drawHistory(randomFor(SEED, 0, history));
+    const folder = join(scratch(t), 'try');
+    for (let number = 0; number < TRIES_PER_HISTORY; number++) {
+      const random = randomFor(SEED, 1, history, number);
+      const member = withDamage(random, random.pick(random.pick(moments).directories));
+      const recovery = await runRecovery(folder, [member], { keepsTail: true });
+      assert.deepEqual(await findDisagreements(recovery), [], describeRecovery(recovery));
+      rmSync(folder, { recursive: true });
+    }
+  });
+}
