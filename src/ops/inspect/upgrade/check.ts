@@ -80,11 +80,8 @@ async function checkOpened(
   const { name: path, context } = opened;
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
   const damage: Finding[] = [];
-  const withHint = (finding: Finding): Finding => ({
-    hint: `etcdkit snapshot verify ${pathArgument(path)}`,
-    ...finding,
-  });
-  const report = (finding: Finding): void => void damage.push(withHint(finding));
+  const report = (finding: Finding): void =>
+    void damage.push({ hint: `etcdkit snapshot verify ${pathArgument(path)}`, ...finding });
   const read = await readUpgradeInput(opened, report);
   const data = await judgeData(read, context);
   // `judgeData` checks all pages. If it found damage, drop the findings from reading the metadata buckets, because they
@@ -110,7 +107,6 @@ async function checkOpened(
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
     ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount }, ask) : []),
   ];
-  if (findings.every(({ severity }) => severity === 'note')) findings.unshift(...data.fallback.map(withHint));
   return {
     path,
     kind: input.kind,
