@@ -48,7 +48,10 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   // A root page that the scan has found may be an old one, and only a WAL can show that it is not.
   const mayBeOldRoot =
     wal.lastIndex === 0 &&
-    databases.some(({ isRootCertain, live }) => !isRootCertain || live!.index === undefined);
+    databases.some(
+      ({ isRootCertain, hasBrokenRoot, live }) =>
+        !isRootCertain || hasBrokenRoot || live!.index === undefined,
+    );
   if (salvaged && (salvaged.isOpenEnded || mayBeOldRoot)) {
     const message = `writes after revision ${salvaged.revision} may be lost: the end of the database is damaged`;
     losses.push({ kind: 'later-writes', message });

@@ -6,7 +6,7 @@ import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
+import { affectedBy, CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
@@ -115,6 +115,14 @@ export class InputDatabase {
   get isRootCertain(): boolean {
     const hasBothMetas = this.#metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
     return this.live !== undefined && hasBothMetas && !this.endsBeforeWal;
+  }
+
+  /** Whether the structure of the root page is damaged, so that a part of it may be stale. It is set by {@link check}. */
+  get hasBrokenRoot(): boolean {
+    const { damage } = this;
+    return (
+      damage !== undefined && affectedBy(damage) === 'tree' && damage.where?.page === this.#metas?.live.root
+    );
   }
 
   /** Whether the WAL of its directory begins after the live tree ends. etcd purges only entries that it has applied. */

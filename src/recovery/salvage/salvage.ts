@@ -132,8 +132,16 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
         trees.some(({ index }) => index !== undefined),
       ),
       ...small.losses,
+      ...(isCut || job.wal.lastIndex > 0 ? [] : describeUnreached(set, revision)),
     ],
   };
+}
+
+/** A stale last leaf and a commit that never finished both leave later records in pages outside of the tree. */
+function describeUnreached({ records }: RecordSet, revision: number): Loss[] {
+  const last = lastCredibleRevision(records);
+  const message = `writes after revision ${revision} may be lost: a page outside of the tree has revision ${last}`;
+  return last > revision ? [{ kind: 'later-writes', message }] : [];
 }
 
 function describeHoles(
