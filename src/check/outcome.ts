@@ -1,5 +1,5 @@
 /** Decides whether findings and reports amount to damage. The outcome determines the exit code. */
-import type { Finding } from '../errors.ts';
+import { type Finding, UnsupportedError } from '../errors.ts';
 import type { VerifyReport } from './report.ts';
 
 /** Result of a check. `failed` means that the data could not be checked. */
@@ -16,4 +16,11 @@ export function worstOutcome(reports: readonly VerifyReport[]): CheckOutcome {
   return reports.every(({ verdict }) => verdict === 'GOOD' || verdict === 'GOOD with notes')
     ? 'good'
     : 'failed';
+}
+
+/** Throws `UnsupportedError` if the input was not checked because this build does not know its etcd version. */
+export function assertKnownVersion({ verdict, findings }: VerifyReport): void {
+  const cause = findings.find((finding) => countsAsDamage(finding) && finding.code === 'schema.unsupported');
+  if (verdict === 'UNCHECKED' && cause)
+    throw new UnsupportedError(cause.code, cause.message, { where: cause.where });
 }

@@ -7,9 +7,9 @@
  * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
-import { isDirectory, isFile } from '../bytes/disk/directory.ts';
+import { isDirectory, isFile, isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
-import { type Finding, UsageError } from '../errors.ts';
+import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
@@ -57,6 +57,7 @@ export async function openInput(
       hint: 'unpack that archive, and pass the WAL directory',
     });
   }
+  if (options.walDir !== undefined && !walArchive) assertWalDirExists(options.walDir, options.walDir);
   if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
   const name = displayNameOf(operand, options);
@@ -69,7 +70,20 @@ export async function openInput(
   if (shared && !shared.has(operand)) shared.set(operand, fill());
   const scratch = await (shared?.get(operand) ?? fill());
   const input = new OpenedInput(name, options, scratch.context, scratch);
-  return shared ? Object.assign(input, { [Symbol.dispose]() {} }) : input;
+  if (shared) Object.assign(input, { [Symbol.dispose]() {} });
+  try {
+    if (walArchive) assertWalDirExists(input.walDir!, options.walDir!);
+    return input;
+  } catch (error) {
+    input[Symbol.dispose]();
+    throw error;
+  }
+}
+
+/** A mistyped path is not a member that has lost its WAL. */
+function assertWalDirExists(path: string, name: string): void {
+  if (isThere(path)) return;
+  throw new ToolError('io.not-found', `there is no WAL at ${name}`, { where: { file: name } });
 }
 
 /**
@@ -200,6 +214,9 @@ export class OpenedInput implements Disposable {
   /** Returns the unpacked location of a path within the archive. Other paths are returned unchanged. */
   #unpacked(path: string): string {
     const inner = relative(this.name, path);
-    return inner.split(sep)[0] === '..' || isAbsolute(inner) ? path : join(this.path, inner);
+    if (inner.split(sep)[0] === '..' || isAbsolute(inner)) return path;
+    // The name of a whole archive stands for its root, and for the member that was found in it.
+    const fromRoot = this.name === this.archivePath ? join(this.#scratch!.root, inner) : undefined;
+    return fromRoot !== undefined && isThere(fromRoot) ? fromRoot : join(this.path, inner);
   }
 }

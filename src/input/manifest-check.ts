@@ -64,17 +64,16 @@ function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   }
 }
 
-/** Returns whether the bytes are the `manifest.json` of another program: JSON, or JSON lines, without our fields. */
+/** Fields by which our manifest is known. Damage leaves most of them, and another program has at most one by chance. */
+const OWN_FIELDS = ['"madeWith"', '"madeAt"', '"takenAt"', '"sizeBytes"'];
+
+/** Returns whether the bytes are the `manifest.json` of another program: text like JSON, without our fields. */
 function isForeign(bytes: Uint8Array): boolean {
   const text = new TextDecoder().decode(bytes);
-  return [text, text.split('\n', 1)[0]!].some((json) => {
-    try {
-      const fields = Object.keys(JSON.parse(json) as object);
-      return !fields.includes('madeWith') && !fields.includes('takenAt');
-    } catch {
-      return false;
-    }
-  });
+  const isJsonLike = /^\s*[[{]/.test(text) && /[\]}]/.test(text) && !text.includes('\0');
+  return (
+    isJsonLike && !text.includes('"madeWith"') && OWN_FIELDS.filter((name) => text.includes(name)).length < 2
+  );
 }
 
 async function checkParts(

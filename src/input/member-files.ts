@@ -1,10 +1,13 @@
 /** Lists the databases and WAL segments of an input, which may be any part of a member. */
 import { basename, join } from 'node:path';
+import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isThere, listNames } from '../bytes/disk/directory.ts';
-import { openFile } from '../bytes/disk/source.ts';
+import { openFile, readAt } from '../bytes/disk/source.ts';
+import { UsageError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
+import { HEAD_SIZE, isDatabase, isSegment } from './file-type.ts';
 import type { OpenedInput } from './input.ts';
 
 export interface InputFiles {
@@ -24,6 +27,7 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   const { path } = input;
   if (input.isFile) {
     const name = parseSegmentName(basename(path));
+    if (!name) assertNotSegment(input);
     const segments = name ? [{ ...name, path, open: () => openFile(path) }] : [];
     return { databases: name ? [] : [path], segments, walDir: path, snapDir: undefined };
   }
@@ -40,4 +44,14 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
     walDir,
     snapDir,
   };
+}
+
+/** Only its name tells where a segment belongs. */
+function assertNotSegment({ name, path }: OpenedInput): void {
+  using source = openFile(path);
+  const head = readAt(new BadSectors().wrap(source), 0, Math.min(source.size, HEAD_SIZE));
+  if (isDatabase(head) || !isSegment(head)) return;
+  throw new UsageError('kind.unknown', `${name} is a WAL segment without its name`, {
+    hint: 'pass it as a file named SEQUENCE-INDEX.wal, or in a tar archive',
+  });
 }

@@ -39,6 +39,11 @@ export class Scratch implements Disposable {
     this.#directory = new ScratchDirectory(name);
   }
 
+  /** The directory to which the outermost archive is unpacked. */
+  get root(): string {
+    return this.#directoryAt(0);
+  }
+
   [Symbol.dispose](): void {
     this.copy?.close();
     this.#directory.remove();
@@ -66,7 +71,7 @@ export class Scratch implements Disposable {
     for (let depth = 0; archive; depth++) {
       if (depth === DEPTH_MAX)
         throw new ToolError('kind.unknown', `${name} is packed more than ${DEPTH_MAX} times`);
-      const directory = join(this.#directory.path, `archive ${depth}`);
+      const directory = this.#directoryAt(depth);
       this.context.disk.makeDirectory(directory, DIRECTORY_MODE);
       const unpacked = await unpack({ ...archive, directory, address, limits }, this.context);
       const { place, rest, damage, sizeBytes } = unpacked;
@@ -79,6 +84,10 @@ export class Scratch implements Disposable {
       this.context.notice?.(`${label}: unpacked to a temporary file, ${humanizeBytes(sizeBytes)}`);
       archive = archiveOf(join(place, rest));
     }
+  }
+
+  #directoryAt(depth: number): string {
+    return join(this.#directory.path, `archive ${depth}`);
   }
 
   async #copyLevel(): Promise<void> {

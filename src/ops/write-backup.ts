@@ -81,8 +81,15 @@ export async function assertBackupUndamaged(
   { signal, progress }: Context,
   written?: CopiedRows,
 ): Promise<VerifyReport> {
+  // The caller has already judged the alarms of the rows that it wrote.
+  const isAlarmDamage = written === undefined;
   const rowHash = written && new RowHash();
-  const report = await verify(path, { rowHash, signal, progress: progress?.('verifying the backup') });
+  const report = await verify(path, {
+    rowHash,
+    isAlarmDamage,
+    signal,
+    progress: progress?.('verifying the backup'),
+  });
   if (rowHash) assertSameRows(withFinalNames(path), { read: rowHash, written });
   const damage = report.findings.find(({ severity }) => severity !== 'note');
   if (!damage) return report;

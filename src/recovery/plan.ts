@@ -193,7 +193,11 @@ async function startPlanning(
   const trees = databases
     .flatMap(({ live, older }) => [live, older])
     .filter((tree) => tree?.index !== undefined);
-  const schema = trees[0]?.schema;
+  // An unknown version makes bucket `meta` look damaged. Damage would not change both versions in the same way.
+  const labeled = databases.find(
+    ({ live }) => live?.schema.storageVersion === (live?.schema.clusterVersion ?? ''),
+  );
+  const schema = trees[0]?.schema ?? labeled?.live!.schema;
   if (schema && schemaVersionOf(schema) === undefined)
     throw new UnsupportedError(
       'schema.version',

@@ -99,7 +99,7 @@ test('reads the start of a truncated file and reports the damage', async () => {
   assert.equal(existsSync(target.dataDir), false);
 });
 
-test('rejects a restore from an archive with a wrong checksum unless hashes are skipped', async () => {
+test('rejects a restore from an archive with a wrong checksum unless the loss is accepted', async () => {
   const packed = gzipSync(backup);
   packed[packed.length - 6]! ^= 1;
   const path = given('crc.db.gz', packed);
@@ -107,7 +107,11 @@ test('rejects a restore from an archive with a wrong checksum unless hashes are 
   await assert.rejects(restoreSnapshot(path, options, context), { code: 'bundle.gzip' });
   const warnings: string[] = [];
   const log = { ...context.log, warn: (_: object, message: string) => void warnings.push(message) };
-  await restoreSnapshot(path, { ...options, isHashCheckSkipped: true }, plainContext({ log }));
+  await assert.rejects(restoreSnapshot(path, { ...options, isHashCheckSkipped: true }, context), {
+    code: 'bundle.gzip',
+  });
+  const report = await restoreSnapshot(path, { ...options, acceptsLoss: true }, plainContext({ log }));
+  assert.match(report.warnings.join('\n'), /a value may be wrong/);
   assert.match(warnings.join('\n'), /the CRC-32 of the content/);
 });
 
@@ -224,4 +228,13 @@ test('points to the WAL beside a database that is selected in an archive', async
   const member = `${fixture('tail/tail-before-3.6.tar.gz')}/tail-3.6/member`;
   const { next } = await verifySnapshot(`${member}/snap/db`, {}, context);
   assert.deepEqual(next.step, { kind: 'check-member', path: member });
+});
+
+test('finds a WAL directory in the same archive, and does not call a missing one damage', async () => {
+  const path = fixture('datadir/datadir-3.6.tar.gz');
+  const verdictWith = async (walDir: string): Promise<string> =>
+    (await verifySnapshot(path, { walDir }, context)).verdict;
+  assert.match(await verdictWith(`${path}/d3.6/member/wal`), /^GOOD/);
+  for (const walDir of [`${path}/typo`, join(folder, 'typo')])
+    assert.equal(await verdictWith(walDir), 'UNCHECKED');
 });

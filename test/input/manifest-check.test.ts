@@ -130,6 +130,8 @@ test('notes the manifest.json of another program, and reports one that is not JS
   for (const [text, verdict] of [
     ['{"files":[]}', 'GOOD with notes'],
     ['{"file":1}\n{"file":2}\n', 'GOOD with notes'],
+    ['{"takenAt":"today"}', 'GOOD with notes'],
+    ['{\n"file":1\n}\n{\n"file":2\n}\n', 'GOOD with notes'],
     ['{"format', 'DAMAGED'],
   ] as const) {
     writeFileSync(path, tarOf({ [MANIFEST_NAME]: Buffer.from(text), 'b.db': backup }));

@@ -83,7 +83,7 @@ test('names a flag that verify and bundle verify have for an archive without a W
   assert.match(hint!, /--wal-dir/);
   for (const noun of ['snapshot', 'bundle'])
     assert.match(
-      runPrinted(`run: etcdkit ${noun} verify '${path}' --wal-dir DIR`, folder, 3),
+      runPrinted(`run: etcdkit ${noun} verify '${path}' --wal-dir DIR`, folder, 1),
       /there is no WAL at DIR/,
     );
 });

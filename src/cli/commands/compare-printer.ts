@@ -75,7 +75,8 @@ function memberText(member: ComparedMember): string {
   if (revision > 0) {
     const at = applied ? `, to ${placeText(applied)}` : '';
     const schema = schemaVersion === undefined ? '' : `, schema of ${schemaVersion}`;
-    text += line('database', `revision ${revision}, ${compactedText(compactRevision)}${at}${schema}`);
+    const compaction = damageCount > 0 && compactRevision < 0 ? '' : `, ${compactedText(compactRevision)}`;
+    text += line('database', `revision ${revision}${compaction}${at}${schema}`);
   }
   return last ? text + line('log', `to ${placeText(last)}, committed to ${commit}`) : text;
 }

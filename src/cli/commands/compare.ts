@@ -12,7 +12,7 @@ export const compare = defineCommand({
   name: 'compare',
   summary: 'Compare members of a cluster and recommend one to keep',
   detail:
-    'Accepts data directories of stopped members, databases and backups. Verifies each input and hashes it at the highest common revision. If the hashes differ, reports the first divergent revision and its keys. Members also differ if their revisions, leases, users or roles do not fit their entries, or if they have committed different entries; in the second case, none is recommended. One directory alone passes only if no majority can have written without it. Then ranks the members: undamaged first, then those that agree with the majority, then by the most up-to-date WAL, as in a raft election. Exits with 0 if all are undamaged and agree, 1 if their data differs or has no common revision, 2 on failure and 3 on damage.',
+    'Accepts data directories of stopped members, databases and backups. Verifies each input and hashes it at the highest common revision. If the hashes differ, reports the first divergent revision and its keys. Members also differ if their revisions, leases, users or roles do not fit their entries, or if they have committed different entries; in the second case, none is recommended. One directory alone passes only if no majority can have written without it. Then ranks the members: undamaged first, then those that agree with the majority, then by the most up-to-date WAL, as in a raft election. Exits with 0 if all are undamaged and agree, 1 if their data differs or has no common revision, 2 on failure, 3 on damage and 5 for an unknown etcd version.',
   operands: { usage: '<dir|file>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: {},
   isComparison: true,

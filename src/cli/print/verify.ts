@@ -102,11 +102,12 @@ function uncoveredLine({
   return reportLine('values', `no checksum covers ${withCommas(count)} of ${plural(keys, 'live value')}`);
 }
 
-function describeContent({ kind, facts, layers }: VerifyReport): string {
+function describeContent({ kind, facts, layers, findings }: VerifyReport): string {
   const version = `, storage version ${facts.storageVersion ?? 'not read'}`;
   const parts = [kind === 'log directory' ? kind : `${kind}${version}`];
   if (facts.revision !== undefined) {
-    const never = facts.members === undefined ? 'compaction unknown' : 'never compacted';
+    const hasLostRow = findings.some(({ severity, where }) => severity !== 'note' && where.bucket === 'meta');
+    const never = facts.members === undefined || hasLostRow ? 'compaction unknown' : 'never compacted';
     const compact = facts.compactRevision === undefined ? never : `compacted at ${facts.compactRevision}`;
     parts.push(`revision ${facts.revision} (${compact})`, `${facts.keys} keys in ${facts.records} records`);
   } else if (

@@ -9,6 +9,7 @@ import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
+import { assertKnownVersion } from '../../check/outcome.ts';
 import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
@@ -74,6 +75,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const hashing = new Hashing(files, cuts);
   using _ = onDispose(() => hashing.stop());
   const report = await check(options, context);
+  assertKnownVersion(report);
   const damage = damageOf(
     opened?.withDisplayPaths(report) ?? report,
     opened?.withDisplayPaths(options) ?? options,

@@ -19,6 +19,7 @@ import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import { runningMember } from '../../member/assert-stopped.ts';
+import { memberAround } from '../../member/locate.ts';
 import { describePeers } from '../../member/membership.ts';
 import { unsupportedVersionOf } from '../../member/data-version.ts';
 import { readFinalCluster } from '../../member/reader.ts';
@@ -135,6 +136,9 @@ async function editOpened(
   if (!isMember && options.walDir !== undefined)
     throw new UsageError('usage.arguments', `--wal-dir requires a data directory, but ${path} is not one`);
   if (input.isLocked()) throw runningMember(files.database);
+  const memberDir = isMember || options.acceptsLoss ? undefined : memberAround(input.path);
+  if (memberDir)
+    assertNoLoss('recover.loss', `${path} lacks any writes that only its WAL holds`, `edit ${memberDir}`);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
   using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));
   const changed = await change(original, options.changes, pacer);

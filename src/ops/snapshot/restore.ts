@@ -8,11 +8,13 @@ import type { Disk, Owner } from '../../bytes/disk/disk.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
 import { advised, withVerify } from '../../check/advice.ts';
 import { withFileCause } from '../../check/file-cause.ts';
-import { CorruptError, ToolError } from '../../errors.ts';
+import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
@@ -86,6 +88,8 @@ interface BackupFile {
   original?: OpenedInput | undefined;
   /** Raft's members, if the input was a data directory. They overrule the rows of the backup. */
   members?: Member[] | undefined;
+  /** Whether a recovery has written the file, and has judged what it may lack. */
+  isAudited?: boolean;
 }
 
 interface Start extends BackupFile, NewCluster {
@@ -124,8 +128,8 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   assertOptionsApply(input, options);
   requestedBump(options);
   const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
-  // The parts of a bundle have their own digests, even if the database has none.
-  if (input.manifest ? !options.acceptsLoss : !isLenient) input.assertSound();
+  // `--skip-hash-check` concerns only the digest of the backup, and not those of an archive around it.
+  if (!options.acceptsLoss) input.assertSound();
   for (const { message } of input.damage) context.log.warn({ path }, message);
   if (input.isDirectory) recognise(path, input);
   if (input.isDirectory || options.until) return await restoreRecovered(input, options);
@@ -138,6 +142,8 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
       input.level ? { ...options, isHashCheckSkipped: true } : options,
       context,
     );
+    for (const { message } of input.damage.filter(countsAsDamage))
+      report.warnings.push(`a value may be wrong: ${message}`);
     const memberDir = memberAround(path);
     if (memberDir !== undefined)
       report.warnings.push(
@@ -163,7 +169,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   const original = options.until || input.isDirectory ? input : undefined;
   const members = original && (await readDirectoryCluster(original))?.members;
   const report = await restoreBackup(
-    { path: recovered.output, original, members },
+    { path: recovered.output, original, members, isAudited: true },
     { ...options, owner },
     input.context,
   );
@@ -193,6 +199,7 @@ async function restoreBackup(
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: options.layout === 'quick' });
     if (options.layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
+    if (!backup.isAudited && !options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
     const oldMembers = (await readOldMembers(options.oldDataDirs ?? [], context)).filter(
       (old) => !isBehind(old, facts.state),
     );
@@ -215,6 +222,13 @@ async function restoreBackup(
   } catch (error) {
     throw await explain(error, { path, digest, signal: context.signal });
   }
+}
+
+function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
+  if (state.alarms.every(({ alarm }) => alarm !== ALARM_TYPE.corrupt)) return;
+  throw new RefusedError('recover.loss', `a value in ${path} may be wrong: alarm CORRUPT is active`, {
+    hint: 'use a backup from before the alarm, or pass --accept-loss',
+  });
 }
 
 /** Plans the new cluster, and throws unless the directories of its members are free. */

@@ -37,7 +37,6 @@ export async function verifySnapshot(
     const checked = await input.withDisplayPaths(
       verifyOpened(input, {
         ...options,
-        isAlarmDamage: true,
         onFinding: (_name, finding) => onFinding(finding),
       }),
     );
@@ -86,7 +85,7 @@ async function check(
     progress: progress?.(`verifying ${name}`),
     onFinding,
     follower: options.follower,
-    isAlarmDamage: options.isAlarmDamage,
+    isAlarmDamage: options.isAlarmDamage ?? true,
     checkFacts: await loadFactCheck(input, options),
   });
   return reportForEngine(report, input);

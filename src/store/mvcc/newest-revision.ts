@@ -3,10 +3,11 @@ import { CorruptError } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import type { BackendView } from '../backend/backend.ts';
 import { compactRevisionOf, readMarks } from './marks.ts';
-import { encodeRevision, RecordView } from './record.ts';
+import { encodeRevision, RecordView, REVISION_SIZE } from './record.ts';
 
 /** Revision of a store that was never written to. */
 export const EMPTY_STORE_REVISION = 1;
+const HUGE_HIGH_WORD_MIN = 2 ** (53 - 32);
 
 /**
  * Returns the main revision of the last record of a file, or 0 if there is none. A malformed revision key is passed to
@@ -54,4 +55,16 @@ export function findNewestRevision(rows: BackendView, floor: number): number {
   while (Number.isSafeInteger(newest + step) && hasRecordFrom(newest + step)) step *= 2;
   for (step /= 2; step >= 1; step /= 2) if (hasRecordFrom(newest + step)) newest += step;
   return newest;
+}
+
+/** Returns whether a restore has raised the revision above 2^53, which etcd allows. Damage changes only single records. */
+export function hasHugeRevision(rows: BackendView): boolean {
+  let previousHigh: number | undefined;
+  for (const { key, value } of rows.scan('key', { from: encodeRevision(Number.MAX_SAFE_INTEGER, 0) })) {
+    const high = key.length >= REVISION_SIZE ? Buffer.from(key).readUInt32BE() : undefined;
+    if (high === undefined || high < HUGE_HIGH_WORD_MIN || high >= 2 ** 31) return false;
+    if (value.length === 0 || high === previousHigh) return true;
+    previousHigh = high;
+  }
+  return false;
 }

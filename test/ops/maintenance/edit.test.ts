@@ -5,6 +5,7 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   utimesSync,
   writeFileSync,
@@ -40,6 +41,11 @@ const LEASE = 0x6155a1fc06338611n;
 const SHRINK: EditChanges = { deletePrefixes: [Buffer.from('big'), Buffer.from('key')], compact: 'latest' };
 
 const databaseIn = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
+
+function databaseWithoutWal(dataDir: string): string {
+  rmSync(join(dataDir, 'member', 'wal'), { recursive: true });
+  return databaseIn(dataDir);
+}
 
 /** Without `output`, it makes a dry run. */
 function edit(
@@ -125,7 +131,7 @@ describe('edit of a backup', () => {
   test('disables authentication and keeps the users', async (t) => {
     const dataDir = copyFixture(scratch(t), '3.6');
     await editRows(dataDir, 'auth', { authEnabled: Uint8Array.of(1) });
-    const { output, changes } = await editFile(t, { disableAuth: true }, databaseIn(dataDir));
+    const { output, changes } = await editFile(t, { disableAuth: true }, databaseWithoutWal(dataDir));
     assert.deepEqual(changes, ['disabled authentication']);
     assert.deepEqual((await editFile(t, { disableAuth: true }, output)).changes, [
       'authentication is already disabled',
@@ -172,7 +178,7 @@ describe('edit of a backup', () => {
 
   test('writes nothing if the result would be damaged', async (t) => {
     const dataDir = copyFixture(scratch(t), '3.6');
-    const [file, output] = [databaseIn(dataDir), join(scratch(t), 'out.db')];
+    const [file, output] = [databaseWithoutWal(dataDir), join(scratch(t), 'out.db')];
     const id = rowsIn(file, 'members')[0]!.replace('members/', '');
     const learner = `{"id":${BigInt(`0x${id}`)},"peerURLs":["http://10.0.0.1:2380"],"isLearner":true}`;
     await editRows(dataDir, 'members', { [id]: learner });
@@ -327,4 +333,16 @@ test('rejects a database that has lost a bucket, which the result would hide', a
   const content = readFileSync(BACKUP).subarray(0, -32).toString('latin1');
   writeFileSync(file, content.replaceAll('authUsers', 'authUsert'), 'latin1');
   await assert.rejects(edit({ file }, SHRINK), { code: 'schema.bucket' });
+});
+
+test('refuses the database of a member without the WAL beside it', async () => {
+  const file = databaseIn(unpackSparsely('tail/tail-before-3.6.tar.gz'));
+  await assert.rejects(edit({ file }, { compact: 'latest' }), { code: 'recover.loss' });
+});
+
+test('deletes a key that is given twice', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'), put('ab'));
+  const key = Buffer.from('a');
+  await assert.doesNotReject(edit({ file: await member.directory() }, { deleteKeys: [key, key] }));
 });

@@ -1,6 +1,7 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
 import { join } from 'node:path';
 import { Pacer } from '../../../bytes/work/pacer.ts';
+import { assertKnownVersion } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../errors.ts';
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
@@ -63,11 +64,14 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
  */
 export async function examineMember(input: OpenedInput): Promise<ComparedMember> {
   const { name: path, files } = input;
-  const { kind, verdict, damageCount, findings, facts, totalBytes } = await verifyOpened(input);
+  // Every member stores a CORRUPT alarm, and the comparison shows which of them is damaged.
+  const report = await verifyOpened(input, { isAlarmDamage: false });
+  const { kind, verdict, damageCount, findings, facts, totalBytes } = report;
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });
   const isPartMissing = damage?.code === 'io.not-found' && files.memberDir !== undefined;
   if (damage && isInaccessible(damage) && !isPartMissing) throw errorOf(damage);
+  assertKnownVersion(report);
 
   const isRead = totalBytes > 0;
   const stored = isRead ? readStored(files.database) : undefined;
@@ -98,7 +102,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     voterIds,
     committedVoterIds: hasTail ? await votersAt(committedIndex) : voterIds,
     corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
-    schemaVersion: stored && schemaVersionOf(stored.schema),
+    schemaVersion: stored && facts.storageVersion !== undefined ? schemaVersionOf(stored.schema) : undefined,
     applied,
     last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),
     commit: facts.logCommit,

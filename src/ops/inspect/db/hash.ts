@@ -16,7 +16,7 @@ export interface DatabaseHash {
 export async function databaseHash(path: string, context: Context): Promise<DatabaseHash> {
   return readDatabase(
     path,
-    { report: rejectArchiveDamage, label: 'hashing' },
+    { report: rejectCopyDamage, label: 'hashing' },
     context,
     async ({ database, pacer }) => ({
       path: database.path,
@@ -25,9 +25,9 @@ export async function databaseHash(path: string, context: Context): Promise<Data
   );
 }
 
-/** The hash of a damaged database is useful. That of a file which differs from what was packed is not. */
-function rejectArchiveDamage(finding: Finding): void {
+/** The hash of a damaged database is useful. That of an incomplete copy, from an archive or a LevelDB, is not. */
+function rejectCopyDamage(finding: Finding): void {
   const { code, message, where } = finding;
-  if (countsAsDamage(finding) && affectedBy(finding) === 'archive')
+  if (countsAsDamage(finding) && ['archive', 'level'].includes(affectedBy(finding)))
     throw new CorruptError(code, message, { where });
 }

@@ -6,16 +6,22 @@ import type { Source } from '../../../bytes/disk/source.ts';
 import { compareBytes, latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
-import { CorruptError, RefusedError, UsageError } from '../../../errors.ts';
+import { CorruptError, RefusedError, UnsupportedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { readUsableWal } from '../../../member/wal-reading.ts';
 import { isDataError, openBase } from '../../../state/base.ts';
+import { findAnchors } from '../../../state/rebuild/anchors.ts';
 import type { BackendView } from '../../../store/backend/backend.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../../store/database.ts';
-import { EMPTY_STORE_REVISION, newestRevision } from '../../../store/mvcc/newest-revision.ts';
+import {
+  EMPTY_STORE_REVISION,
+  hasHugeRevision,
+  newestRevision,
+} from '../../../store/mvcc/newest-revision.ts';
 import { REVISION_SIZE } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 
@@ -69,7 +75,7 @@ export async function planBump(
     const given: OldDirectory[] = [];
     for (const path of oldDataDirs) given.push(await readOldDirectory(path, rows, context));
     const hasSuccessor = given.some((one) => !one.isUnrelated && one.old.revision >= revision - editedCount);
-    old.push(...given.map((one) => markOutdated(one.old, hasSuccessor)));
+    old.push(...given.map((one) => markOutdated(one.old, hasSuccessor && !one.isUnrelated)));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
@@ -79,7 +85,7 @@ export async function planBump(
 
 /**
  * Marks an input that does not show how far the cluster got. etcd recreates a lost directory with the same ids, so only
- * a directory that continues the backup is evidence. One such directory among several inputs is enough.
+ * a directory that continues the backup is evidence. It excuses others that lag, but not a recreated one.
  */
 function markOutdated(old: OldRevision, hasSuccessor: boolean): OldRevision {
   const isEvidence = hasSuccessor && old.revision > EMPTY_STORE_REVISION;
@@ -115,46 +121,73 @@ async function readOldDirectory(path: string, backup: BackendView, context: Cont
     });
   const old = await input.withDisplayPaths(readOldRevision(input));
   const pacer = new Pacer({ signal: context.signal });
-  return {
-    old,
-    isUnrelated: old.revision <= BUMP_MARGIN && (await sharesRecord(input, backup, pacer)) === false,
-  };
+  const relation = old.revision <= BUMP_MARGIN ? await compareRecords(input, backup, pacer) : undefined;
+  const isUnrelated =
+    relation === 'different' || (relation === 'disjoint' && !(await hasWrittenRecord(input, backup, pacer)));
+  return { old, isUnrelated };
 }
 
-/** Returns whether both have puts at common revisions, and these are equal. Returns undefined if it has no readable record. */
-async function sharesRecord(
+/** Returns whether the WAL has the put of a record. After a kill, the database can lack all that a compacted backup has. */
+async function hasWrittenRecord({ files }: OpenedInput, backup: BackendView, pacer: Pacer): Promise<boolean> {
+  if (files.walDir === undefined) return false;
+  const usable = await readUsableWal(files.walDir, pacer).catch(ignoreDataError);
+  const entries = usable?.wal.entries({ after: 0, upTo: Infinity }) ?? [];
+  return (await findAnchors(backup, entries, pacer)).length > 0;
+}
+
+function ignoreDataError(error: unknown): undefined {
+  if (!isDataError(error)) throw error;
+}
+
+/** Compares the puts at common revisions. Returns undefined if the input has no readable record. */
+async function compareRecords(
   { files }: OpenedInput,
   backup: BackendView,
   pacer: Pacer,
-): Promise<boolean | undefined> {
+): Promise<'same' | 'different' | 'disjoint' | undefined> {
   try {
     using database = openDatabase(files.database);
     let [isEmpty, sharedCount] = [true, 0];
     for (const { key, value } of new BoltView(database.source).scan('key')) {
       isEmpty = false;
       const other = key.length === REVISION_SIZE ? backup.get('key', key) : undefined;
-      if (other && compareBytes(value, other) !== 0) return false;
+      if (other && compareBytes(value, other) !== 0) return 'different';
       if (other && ++sharedCount === SHARED_RECORDS_MAX) break;
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
-    return isEmpty ? undefined : sharedCount > 0;
+    if (isEmpty) return undefined;
+    return sharedCount > 0 ? 'same' : 'disjoint';
   } catch (error) {
-    if (!isDataError(error)) throw error;
-    return undefined;
+    return ignoreDataError(error);
   }
 }
 
 /** Trusts only an undamaged input. A recovery finds what is left of any other. */
 async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
   const { name: path, context } = input;
-  const ignoreDamage = (error: unknown): undefined => {
-    if (!isDataError(error)) throw error;
-  };
-  const undamaged = await readUndamaged(input).catch(ignoreDamage);
+  const undamaged = await readUndamaged(input).catch(ignoreDataError);
   if (undamaged) return { path, revision: undamaged, isLowerBound: false };
+  if (isBeyondRange(input))
+    throw new UnsupportedError(
+      'mvcc.revision-key',
+      `${path} has a revision above 2^53, which etcdkit cannot exceed`,
+      {
+        hint: 'restore with etcdutl, and its --bump-revision',
+      },
+    );
   const { recoverOpened } = await import('../../recover.ts');
-  const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDamage);
+  const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDataError);
   return { path, revision: plan?.revision ?? 1, isLowerBound: (plan?.verdict ?? 'PARTIAL') === 'PARTIAL' };
+}
+
+function isBeyondRange(input: OpenedInput): boolean {
+  try {
+    using database = openDatabase(input.files.database);
+    return hasHugeRevision(new BoltView(database.source));
+  } catch (error) {
+    if (!isDataError(error)) throw error;
+    return false;
+  }
 }
 
 /** Returns the revision of the database, plus one for each later write. Returns undefined for a file, or for damage. */

@@ -141,7 +141,17 @@ describe('a bump from an old data directory', () => {
       (await restore(t, { oldDataDirs }))[1] > 1e15;
     assert.equal(await followsClock(behind), true);
     assert.equal(await followsClock(fresh, source()), true);
-    assert.equal(await followsClock(behind, source()), false);
+    assert.equal(await followsClock(behind, source()), true, 'it has other records than the backup');
+  });
+
+  test('does not follow the clock for a member that only lags behind another', async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(write);
+    const behind = await member.directory();
+    member.apply(write, write);
+    const current = await member.directory();
+    const inputs = { revision: 4, rows: rowsOf(current), oldDataDirs: [behind, current] };
+    assert.equal((await planBump('auto', inputs, plainContext()))!.amount, BUMP_MARGIN);
   });
 
   test('follows the clock if a recreated directory has passed the backup', async (t) => {

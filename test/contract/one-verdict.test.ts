@@ -1,0 +1,58 @@
+/** Checks that the commands agree on data that is intact, but that must not be used as it is. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { runProgram } from '../cli/program.ts';
+import { put } from '../store/apply/state-machine.ts';
+import { fixture, readFixture } from '../support/fixtures.ts';
+import { editRows } from '../support/member-copy.ts';
+import { scratch } from '../support/scratch.ts';
+import { SimulatedMember } from '../support/simulated-member.ts';
+
+function writeBackup(t: TestContext, content: Uint8Array): string {
+  const path = join(scratch(t), 'backup.db');
+  writeFileSync(path, Buffer.concat([content, createHash('sha256').update(content).digest()]));
+  return path;
+}
+
+const exitCodesOf = (...commands: string[][]): unknown[] => commands.map((args) => runProgram(args).exitCode);
+
+test('treats an active CORRUPT alarm as damage', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'), {
+    alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.corrupt },
+  });
+  const path = writeBackup(t, await member.commit());
+  const restore = ['restore', path, '--dry-run'];
+  assert.deepEqual(
+    exitCodesOf(['verify', path], ['report', path, '-o', `${path}.html`], restore, [
+      ...restore,
+      '--accept-loss',
+    ]),
+    [3, 3, 4, 0],
+  );
+});
+
+test('does not treat the data of a newer etcd as damage', (t) => {
+  const content = Buffer.from(readFixture('snap/snap-3.6.db')).subarray(0, -32).toString('latin1');
+  const path = writeBackup(t, Buffer.from(content.replaceAll('3.6.0', '3.9.0'), 'latin1'));
+  assert.deepEqual(
+    exitCodesOf(
+      ['verify', path],
+      ['bundle', 'create', path, '-o', `${path}.tar`],
+      ['recover', path],
+      ['compare', path, path],
+    ),
+    [1, 5, 5, 5],
+  );
+});
+
+test('refuses to restore below an old revision that is larger than 2^53', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  await editRows(dataDir, 'key', { ['\x18AAAAAAA_\0\0\0\0\0\0\0\0']: '' });
+  const restore = ['restore', fixture('snap/snap-3.6.db'), '--dry-run', '--old-data-dir', dataDir];
+  assert.deepEqual(exitCodesOf(restore), [5]);
+});
