@@ -69,7 +69,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
   }
   const { segments, others } = listSegments(walDir);
   checkOtherNames(others, options, found);
-  const { snaps, names, unreadable } = checkSnaps(options);
+  const { snaps, names, unreadable, skipped } = checkSnaps(options);
   if (segments.length === 0) {
     found(
       'log.start',
@@ -102,21 +102,26 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
   reportUnreadable(unreadable, scan, sink);
   addFacts(scan, facts);
   if (obstacle !== undefined) return VERSIONS.map((version) => ({ version, obstacle }));
-  return state ? judgeStart(scan, state, found, (index) => readReceived(index, wal, options)) : [];
+  return state
+    ? judgeStart(scan, state, found, (index) => readReceived(index, { wal, skipped }, options))
+    : [];
 }
 
 /** Checks the database that came with the raft snapshot at `index`. Returns the reason why it is unusable, if any. */
 async function readReceived(
   index: number,
-  wal: EffectiveWal,
-  { input, bytes, pacer }: WalCheckOptions,
+  { wal, skipped }: { wal: EffectiveWal; skipped: SkippedFiles },
+  { input, pacer }: WalCheckOptions,
 ): Promise<string | undefined> {
   const { checkReceived } = await import('./received-database.ts');
   const snapDir = join(input.memberDir!, 'snap');
-  // The line of a received database bears the name of its file.
-  for (const line of bytes) if (line.what === receivedName(index)) line.status = 'checked';
+  const line = skipped.get(receivedName(index));
+  if (line) line.status = 'checked';
   return checkReceived({ snapDir, index, wal, pacer });
 }
+
+/** The byte accounting of the files that were not read, by file name. */
+type SkippedFiles = Map<string, WalCheckOptions['bytes'][number]>;
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
@@ -256,11 +261,13 @@ function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
   snaps: Snap[];
   names: string[];
   unreadable: UnreadableSnap[];
+  skipped: SkippedFiles;
 } {
   const directory = join(input.memberDir ?? input.walDir, 'snap');
   const names = input.memberDir === undefined ? [] : listNames(directory).reverse();
   const snaps: Snap[] = [];
   const unreadable: UnreadableSnap[] = [];
+  const skipped: SkippedFiles = new Map();
   for (const name of names) {
     const path = join(directory, name);
     if (path === memberDatabaseOf(input.memberDir!)) continue;
@@ -268,6 +275,7 @@ function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
     const parsed = name.endsWith('.snap') ? parseSnapName(name) : undefined;
     if (!parsed) {
       bytes.push({ what: name.endsWith('.snap.db') ? name : 'other files', bytes: size, status: 'skipped' });
+      skipped.set(name, bytes.at(-1)!);
       reportOther(name, path, sink);
       continue;
     }
@@ -289,7 +297,7 @@ function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
       unreadable.push({ index: parsed.index, finding: findingOf(error) });
     }
   }
-  return { snaps, names, unreadable };
+  return { snaps, names, unreadable, skipped };
 }
 
 /** Throws unless every byte of the file is as etcd writes it. */

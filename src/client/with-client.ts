@@ -47,7 +47,10 @@ const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
   [/permission denied/, 'log in as a user who has the permission; a backup needs the role root'],
   [/database space exceeded/, 'free space on the server, then run etcdctl alarm disarm'],
   [/before secure TLS connection/, 'use http:// for a server without TLS'],
-  [/certificate/, 'give --cacert, --cert and --key; kubeadm keeps them in /etc/kubernetes/pki/etcd'],
+  [
+    /certificate(?![\w.-]*[\w-])/,
+    'give --cacert, --cert and --key; kubeadm keeps them in /etc/kubernetes/pki/etcd',
+  ],
 ];
 
 /** Adds the endpoints and a hint to a gRPC status error. */
@@ -58,8 +61,12 @@ function withEndpoints(error: unknown, endpoints: readonly string[]): unknown {
   const needsTls = endpoints.some((endpoint) => endpoint.startsWith('http:')) && isClosedByServer(error);
   const hint = needsTls
     ? 'use https:// for a server with TLS'
-    : ADVICE.find(([when]) => when.test(message))?.[1];
+    : ADVICE.find(([when]) => when.test(firstCauseOf(error).message))?.[1];
   return new ToolError('rpc.status', message, { cause: error, ...(hint === undefined ? {} : { hint }) });
+}
+
+function firstCauseOf(error: Error): Error {
+  return error.cause instanceof Error ? firstCauseOf(error.cause) : error;
 }
 
 function isClosedByServer(error: unknown): boolean {
