@@ -116,7 +116,8 @@ export class Witnesses implements Disposable {
   }
 }
 
-async function examineWal(
+/** Reads a WAL past any damage, and returns whether entries may be missing at its end. */
+export async function examineWal(
   files: readonly Segment[],
   pacer: Pacer,
 ): Promise<Pick<WalWitness, 'wal' | 'isDamaged' | 'endLoss'>> {

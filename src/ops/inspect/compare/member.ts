@@ -7,11 +7,13 @@ import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
+import { listSegments } from '../../../format/wal/reader.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { voterIdsOf } from '../../../member/membership.ts';
 import { readFinalCluster } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
 import { readSnapDirectory } from '../../../member/snap-reader.ts';
+import { examineWal } from '../../../recovery/audit/witnesses.ts';
 import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
@@ -50,6 +52,8 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   applied: WalPosition | undefined;
   /** Last entry of the member's raft log, which a raft snapshot may cover. Undefined if there is no WAL. */
   last: WalPosition | undefined;
+  /** The reason why the WAL may have had more entries, such as `is truncated`. */
+  endLoss?: string | undefined;
   /** Commit index recorded in the WAL. */
   commit: number | undefined;
   /** Current revision, or 0 if the records are unreadable. */
@@ -87,6 +91,10 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     voterIdsOf((stored && (await readFinalCluster(stored.schema, files, pacer, index)))?.members ?? []);
   const voterIds = await votersAt(Infinity);
   const hasTail = (facts.logLastIndex ?? 0) > committedIndex;
+  const segments =
+    facts.logEnd !== undefined && damageCount === 0 ? listSegments(files.walDir!).segments : [];
+  const endLoss =
+    segments.length > 0 && !input.isLocked() ? (await examineWal(segments, pacer)).endLoss : undefined;
   return {
     path,
     kind,
@@ -105,6 +113,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     schemaVersion: stored && facts.storageVersion !== undefined ? schemaVersionOf(stored.schema) : undefined,
     applied,
     last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),
+    endLoss,
     commit: facts.logCommit,
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,

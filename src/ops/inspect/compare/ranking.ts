@@ -145,11 +145,17 @@ export function judgeCompleteness(
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
   const witnessIds = ranking.flatMap(({ member }) => {
     const hasHadLeader = (member.last?.term ?? 0) > BOOTSTRAP_TERM || last.term <= BOOTSTRAP_TERM;
-    return member.last && member.damageCount === 0 && hasHadLeader ? (member.memberId ?? []) : [];
+    return member.last && member.damageCount === 0 && !member.endLoss && hasHadLeader
+      ? (member.memberId ?? [])
+      : [];
   });
   // A change of the members may or may not have taken effect, and either set can have acknowledged writes.
   const judged = [best.voterIds, best.committedVoterIds].map((voters) => judgeVoters(voters, witnessIds));
-  return judged.find(({ isComplete }) => !isComplete) ?? judged[0];
+  const doubt = judged.find(({ isComplete }) => !isComplete);
+  const open = [best, ...others].find(({ endLoss }) => endLoss);
+  return doubt && open
+    ? { ...doubt, reason: `the WAL of ${open.path} ${open.endLoss}` }
+    : (doubt ?? judged[0]);
 }
 
 const knownCommitOf = ({ applied, commit = 0 }: ComparedMember): number =>

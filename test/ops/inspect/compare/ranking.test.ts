@@ -104,5 +104,9 @@ test('reports completeness only if the missing voters are a minority', () => {
       reason: 'm2 shows that entry 101 is committed',
     },
   );
+  assert.deepEqual(judge(member(1n), member(2n, { endLoss: 'is truncated' })), {
+    isComplete: false,
+    reason: 'the WAL of m2 is truncated',
+  });
   assert.equal(judge(member(1n, { last: undefined })), undefined, 'a backup has no WAL');
 });
