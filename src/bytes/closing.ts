@@ -1,4 +1,7 @@
-/** Adapts resources to `using`. */
+/**
+ * Adapts resources to `using`. A file that is being written is closed in `finally` instead: on a failing disk its close
+ * fails too, and `using` would wrap both errors in one that is not a `ToolError`.
+ */
 
 /** Adds a `Symbol.dispose` method that calls `close`, and returns the same object. */
 export function closing<T extends { close(): void }>(resource: T): T & Disposable {

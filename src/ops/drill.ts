@@ -4,7 +4,6 @@
  */
 import { copyFileSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { onDispose } from '../bytes/closing.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { CorruptError, describeWhere, RefusedError, ToolError } from '../errors.ts';
@@ -143,8 +142,11 @@ async function damageAndFind(path: string, directory: string, context: Context):
   const copy = join(directory, 'one-bit-flipped.db');
   copyFileSync(path, copy);
   const fd = context.disk.openForUpdate(copy);
-  using _file = onDispose(() => context.disk.close(fd));
-  context.disk.write(fd, Uint8Array.of(byteAt(path, offset) ^ 1), offset);
+  try {
+    context.disk.write(fd, Uint8Array.of(byteAt(path, offset) ^ 1), offset);
+  } finally {
+    context.disk.close(fd);
+  }
   const report = await verifySnapshot(copy, {}, context);
   const found = report.findings.find((finding) => finding.where.page !== undefined);
   if (report.verdict !== 'DAMAGED' || !found) {

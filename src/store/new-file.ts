@@ -2,7 +2,6 @@
  * Fills a staged bbolt file, either by a rewrite or by a copy with edits, then syncs and verifies it. A file must be
  * verified before it is committed.
  */
-import { onDispose } from '../bytes/closing.ts';
 import type { Disk } from '../bytes/disk/disk.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import { withFinalNames } from '../bytes/disk/temporary-name.ts';
@@ -80,8 +79,11 @@ export async function createFile<T>(
   fill: (file: NewFile) => Promise<T>,
 ): Promise<T> {
   const fd = disk.create(path, FILE_MODE);
-  using _ = onDispose(() => disk.close(fd));
-  return await fill({ disk, fd, path });
+  try {
+    return await fill({ disk, fd, path });
+  } finally {
+    disk.close(fd);
+  }
 }
 
 /** The original of a byte-for-byte copy: the first `sizeBytes` of `source`. */

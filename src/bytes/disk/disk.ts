@@ -4,7 +4,6 @@
  */
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
-import { onDispose } from '../closing.ts';
 import { ioError } from './io-error.ts';
 
 export interface Disk {
@@ -108,8 +107,11 @@ export function realDisk(): Disk {
     syncDirectory: (path) =>
       attempt('fsync', path, () => {
         const fd = fs.openSync(path, 'r');
-        using _ = onDispose(() => fs.closeSync(fd));
-        fs.fsyncSync(fd);
+        try {
+          fs.fsyncSync(fd);
+        } finally {
+          fs.closeSync(fd);
+        }
       }),
   };
 }

@@ -7,7 +7,6 @@
  */
 import { existsSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { onDispose } from '../closing.ts';
 import { ToolError } from '../../errors.ts';
 import { entryAt } from './directory.ts';
 import type { Disk, Owner } from './disk.ts';
@@ -311,9 +310,12 @@ class StagedDirectory implements Staged {
   /** Writes and syncs a new file. Throws `io.exists` if the name is taken. */
   add(name: string, content: Uint8Array): void {
     const fd = this.#disk.create(join(this.temporary, name), FILE_MODE);
-    using _ = onDispose(() => this.#disk.close(fd));
-    this.#disk.write(fd, content, 0);
-    this.#disk.sync(fd);
+    try {
+      this.#disk.write(fd, content, 0);
+      this.#disk.sync(fd);
+    } finally {
+      this.#disk.close(fd);
+    }
   }
 
   prepare(): void {

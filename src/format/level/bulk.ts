@@ -4,7 +4,6 @@
  * be built inside the directory of the database that they replace.
  */
 import { join } from 'node:path';
-import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
@@ -127,9 +126,12 @@ export class LevelBulkWriter {
 
   #writeFile(name: string, content: Uint8Array): void {
     const fd = this.#disk.create(join(this.#path, name), FILE_MODE);
-    using _ = onDispose(() => this.#disk.close(fd));
-    this.#disk.write(fd, content, 0);
-    this.#disk.sync(fd);
+    try {
+      this.#disk.write(fd, content, 0);
+      this.#disk.sync(fd);
+    } finally {
+      this.#disk.close(fd);
+    }
   }
 
   /** Closes all files without completing the database. */

@@ -2,7 +2,6 @@
  * Creates a segment, or appends records after the last intact record of an existing one. Frames, running CRC and
  * padding match etcd's (etcd v3.6 server/storage/wal/encoder.go).
  */
-import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { Writer } from '../../bytes/memory/writer.ts';
@@ -127,9 +126,12 @@ export class SegmentWriter {
 
   /** Flushes, syncs and closes the file. */
   close(): void {
-    using _ = onDispose(() => this.#disk.close(this.#fd));
-    this.#flush();
-    this.#disk.sync(this.#fd);
+    try {
+      this.#flush();
+      this.#disk.sync(this.#fd);
+    } finally {
+      this.#disk.close(this.#fd);
+    }
   }
 
   /** Closes the file and discards pending records. Used to clean up after an error. */

@@ -1,6 +1,5 @@
 /** Sends an archive to a file, a command or a callback. A file is committed only after it has been read back. */
 import { createHash } from 'node:crypto';
-import { onAsyncDispose } from '../../bytes/closing.ts';
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { CommandInput } from '../../bytes/work/shell-command.ts';
@@ -43,15 +42,18 @@ export async function deliver(
   const sink = sinkFor(to, verify, context);
   const hash = createHash('sha256');
   let sizeBytes = 0;
-  await using _ = onAsyncDispose(() => sink.discard());
-  await send((bytes) => {
-    hash.update(bytes);
-    sizeBytes += bytes.length;
-    return sink.write(bytes);
-  });
-  const sha256 = hash.digest();
-  await sink.finish(sha256);
-  return { sizeBytes, sha256 };
+  try {
+    await send((bytes) => {
+      hash.update(bytes);
+      sizeBytes += bytes.length;
+      return sink.write(bytes);
+    });
+    const sha256 = hash.digest();
+    await sink.finish(sha256);
+    return { sizeBytes, sha256 };
+  } finally {
+    await sink.discard();
+  }
 }
 
 function sinkFor(to: Destination, verify: Content['verify'], context: Context): ArchiveSink {

@@ -3,7 +3,6 @@
  * copied up to its last complete record.
  */
 import { join } from 'node:path';
-import { onDispose } from '../../bytes/closing.ts';
 import { extentChunks } from '../../bytes/disk/chunks.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
@@ -32,11 +31,14 @@ export async function fetchDatabase(
   { disk, signal, progress }: Context,
 ): Promise<void> {
   const fd = disk.create(path, FILE_MODE);
-  using _ = onDispose(() => disk.close(fd));
-  const pacer = new Pacer({ signal, progress: progress?.('fetching') });
-  const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
-  const { sizeBytes } = await receiveBackup(server, { write }, pacer, signal);
-  if (!hasTrailer) disk.truncate(fd, sizeBytes - TRAILER_SIZE);
+  try {
+    const pacer = new Pacer({ signal, progress: progress?.('fetching') });
+    const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
+    const { sizeBytes } = await receiveBackup(server, { write }, pacer, signal);
+    if (!hasTrailer) disk.truncate(fd, sizeBytes - TRAILER_SIZE);
+  } finally {
+    disk.close(fd);
+  }
 }
 
 interface RunningMember {
@@ -161,11 +163,14 @@ async function copyStart(
   using source = openFile(from);
   const size = sizeBytes ?? source.size;
   const fd = disk.create(to, FILE_MODE);
-  using _ = onDispose(() => disk.close(fd));
-  let at = 0;
-  for await (const chunk of extentChunks(source, { to: size, signal })) {
-    disk.write(fd, chunk, at);
-    at += chunk.length;
+  try {
+    let at = 0;
+    for await (const chunk of extentChunks(source, { to: size, signal })) {
+      disk.write(fd, chunk, at);
+      at += chunk.length;
+    }
+  } finally {
+    disk.close(fd);
   }
   return Math.max(0, source.size - size);
 }

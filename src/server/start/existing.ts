@@ -3,7 +3,6 @@
  * directory is rejected before anything is modified. etcd v3.6 server/etcdserver/bootstrap.go, raft.go. See
  * `member/replay.ts` for the entries that are applied.
  */
-import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
@@ -133,8 +132,11 @@ export async function startExistingMember(
  */
 async function syncFile(path: string, disk: Disk): Promise<void> {
   const fd = disk.openForUpdate(path);
-  using _ = onDispose(() => disk.close(fd));
-  await disk.startSync(fd);
+  try {
+    await disk.startSync(fd);
+  } finally {
+    disk.close(fd);
+  }
 }
 
 interface Beginning {

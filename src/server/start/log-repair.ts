@@ -3,7 +3,6 @@
  * etcd v3.6 server/storage/wal/repair.go.
  */
 import { existsSync } from 'node:fs';
-import { onDispose } from '../../bytes/closing.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
@@ -25,9 +24,12 @@ export async function repairLog({ path, offset, reason }: Cut, { disk, pacer, lo
   if (existsSync(broken)) disk.remove(broken);
   await copy(path, broken, { disk, pacer });
   const fd = disk.openForUpdate(path);
-  using _ = onDispose(() => disk.close(fd));
-  disk.truncate(fd, offset);
-  disk.sync(fd);
+  try {
+    disk.truncate(fd, offset);
+    disk.sync(fd);
+  } finally {
+    disk.close(fd);
+  }
   log?.info({ path, copy: broken }, 'repaired');
 }
 

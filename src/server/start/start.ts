@@ -4,7 +4,6 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { onAsyncDispose } from '../../bytes/closing.ts';
 import { entryAt, listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { isLockedByOther, type Lock, lockExclusive } from '../../bytes/disk/lock.ts';
@@ -55,9 +54,12 @@ export async function openMember(options: OpenMemberOptions): Promise<OpenedMemb
       ...started,
       paths,
       async release() {
-        await using _ = onAsyncDispose(() => started.backend.close());
-        sayCommitted(started);
-        await started.log.close();
+        try {
+          sayCommitted(started);
+          await started.log.close();
+        } finally {
+          await started.backend.close();
+        }
       },
     };
   } catch (error) {

@@ -3,7 +3,6 @@
  * opens and returns damaged rows without an error. Other modules access `format/level` only through this module, so it
  * also exports the row encoding and the bulk writer.
  */
-import { onDispose } from '../../bytes/closing.ts';
 import { listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
@@ -154,8 +153,11 @@ export function dropCutEdit(disk: Disk, path: string): boolean {
   manifest.close();
   if (at === undefined) return false;
   const fd = disk.openForUpdate(manifest.name);
-  using _ = onDispose(() => disk.close(fd));
-  disk.truncate(fd, at);
-  disk.sync(fd);
+  try {
+    disk.truncate(fd, at);
+    disk.sync(fd);
+  } finally {
+    disk.close(fd);
+  }
   return true;
 }

@@ -5,7 +5,6 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { onDispose } from '../../../bytes/closing.ts';
 import type { Disk } from '../../../bytes/disk/disk.ts';
 import { openFile, prefixOf } from '../../../bytes/disk/source.ts';
 import { encodeMember, type Member } from '../../../format/proto/member-json.ts';
@@ -46,9 +45,12 @@ function writeSnap(disk: Disk, { cluster, target, snapDir }: RestoredFiles): voi
   const data = v2StoreBytes({ members, removedMembers: [] }, target);
   const bytes = snapBytes({ ...place, confState: plannedConfState(members), data }, TRAITS[target].zeros);
   const fd = disk.create(snapPath(snapDir, place), SNAP_MODE);
-  using _ = onDispose(() => disk.close(fd));
-  disk.write(fd, bytes, 0);
-  disk.sync(fd);
+  try {
+    disk.write(fd, bytes, 0);
+    disk.sync(fd);
+  } finally {
+    disk.close(fd);
+  }
 }
 
 /** Writes the first WAL segment and returns the number of bytes written. The rest of the file is sparse. */
