@@ -22,6 +22,12 @@ export async function scanWal(
   };
   const wal = await EffectiveWal.scan(segments, { pacer, findings: sink, onEvent, readsPastTear });
   checkFirstEntry(wal.reader, segments[0]!, sink);
+  // etcd writes the first records of a segment before it gives the file its name.
+  const { file, offset, verdict } = wal.reader.end!;
+  if (offset === 0 && verdict !== 'corrupt' && wal.reader.metadata) {
+    const message = `the last segment, ${basename(file)}, has lost all of its records`;
+    sink({ code: 'wal.torn', severity: 'lossy', where: { file, offset }, message });
+  }
   return wal;
 }
 

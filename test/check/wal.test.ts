@@ -335,3 +335,9 @@ test('reports a name that etcd also reads as that of a segment', async (t) => {
     assertLog(await verifyDirectory(directory), [/^lossy wal\.name: etcd would read/]);
   }
 });
+
+test('reports an empty last segment', async (t) => {
+  const { directory, member } = plant(t);
+  writeFileSync(join(member, 'wal', '0000000000000001-00000000000000ff.wal'), '');
+  assertLog(await verifyDirectory(directory), [/^lossy wal\.torn: the last segment/]);
+});

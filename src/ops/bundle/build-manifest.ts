@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { onDispose } from '../../bytes/closing.ts';
+import { listNames } from '../../bytes/disk/directory.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -14,6 +15,7 @@ import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
+import { parseSnapName } from '../../format/snap/file.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -131,9 +133,15 @@ async function chooseFiles(
   // An old segment may hold the only intact copy of a key.
   const chosen = acceptsDamage ? { ...needed, segments } : needed;
   const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
+  // A raft snapshot beyond the end of the WAL shows that writes are lost.
+  const later = listNames(snapDir).filter(
+    (name) => (parseSnapName(name)?.index ?? 0) > (all.range?.lastIndex ?? 0),
+  );
   const files = [
     first,
-    ...chosen.snaps.map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),
+    ...[...new Set([...chosen.snaps, ...later])]
+      .sort()
+      .map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),
     ...chosen.segments.map(({ path }) => ({ name: `member/wal/${basename(path)}`, path })),
   ];
   return { files, log };
