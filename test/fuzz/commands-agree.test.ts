@@ -7,9 +7,11 @@ import { worstOutcome } from '../../src/check/outcome.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { createBundle } from '../../src/ops/bundle/create.ts';
 import { compareMembers } from '../../src/ops/inspect/compare.ts';
 import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
 import { editDatabase } from '../../src/ops/maintenance/edit.ts';
+import { recover } from '../../src/ops/recover.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { UNSYNCED_DISK } from '../support/simulated-member.ts';
@@ -48,6 +50,16 @@ async function findDisagreements({ folder, paths: [path], result }: Recovery): P
     problems.push('upgrade check accepts it, but verify does not');
   if (isGood && !result) problems.push('verify accepts it, but recover fails');
 
+  const file = join(folder, 'bundle.tar');
+  const bundling = createBundle(
+    { paths: [path!], to: { file }, container: 'tar', madeWith: 'a test' },
+    context,
+  );
+  const bundled =
+    (await bundling.catch(ignoreToolError)) && (await recover([file], { keepsTail: true }, context));
+  if (bundled && bundled.verdict !== 'PARTIAL' && result?.verdict === 'PARTIAL')
+    problems.push('its bundle hides a loss');
+
   const keysHash = await editedKeysHash(path!, folder);
   if (keysHash && (result?.verdict === 'PARTIAL' || keysHash !== result?.state.keysHash))
     problems.push('edit accepts it, but recover does not prove that state');
@@ -55,7 +67,7 @@ async function findDisagreements({ folder, paths: [path], result }: Recovery): P
 }
 
 for (let history = 0; history < HISTORY_COUNT; history++) {
-  test(`verify, upgrade check, edit and recover agree in history ${history}`, async (t) => {
+  test(`the commands agree on one member in history ${history}`, async (t) => {
     const moments = await drawHistory(randomFor(SEED, 0, history));
     const folder = join(scratch(t), 'try');
     for (let number = 0; number < TRIES_PER_HISTORY; number++) {
