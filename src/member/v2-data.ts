@@ -37,10 +37,10 @@ export function describeV2Keys(
   { name, snapDir, wal }: { name: string; snapDir: string; wal: EffectiveWal },
   log: WarningLog,
 ): string | undefined {
-  const { snap } = findV2Data(snapDir, wal, log);
+  const { snap, requestCount } = findV2Data(snapDir, wal, log);
   const stored = snap?.store?.examplePath;
   const example = stored ?? wal.cluster.v2Writes.find(({ index }) => index > (snap?.index ?? 0))?.request;
-  // A later request may have deleted the keys that the WAL names.
-  const verb = stored ? 'has' : 'may have';
+  // A later request may have deleted the keys.
+  const verb = stored && requestCount === 0 ? 'has' : 'may have';
   return example && `${name} ${verb} keys of the v2 API (${example}), which a backup cannot hold`;
 }

@@ -224,3 +224,8 @@ async function attempt(run: () => Promise<Choice>): Promise<Choice | ToolError> 
     throw error;
   }
 }
+
+/** Returns undefined for an error that the data has caused, and rethrows other errors. */
+export function ignoreDataError(error: unknown): undefined {
+  if (!isDataError(error)) throw error;
+}

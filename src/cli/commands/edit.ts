@@ -76,6 +76,11 @@ async function run(call: EditCall): Promise<void> {
   const { 'data-dir': path, 'wal-dir': walDir, output, 'dry-run': isDryRun } = call.flags;
   const print = choosePrinter(call);
   if (path === undefined) throw new UsageError('usage.arguments', 'edit needs a backup or a data directory');
+  if (path === '-' && call.flags.password !== undefined)
+    throw new UsageError(
+      'usage.arguments',
+      'the input and the password cannot both come from standard input',
+    );
   const { editDatabase, editOutputOf } = await import('../../ops/maintenance/edit.ts');
   const options = { output, walDir, isDryRun, acceptsLoss: call.flags['accept-loss'] };
   // The target is checked first, because reading the changes can ask for a password.

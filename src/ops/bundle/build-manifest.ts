@@ -33,7 +33,8 @@ import { unsupportedVersionOf } from '../../member/data-version.ts';
 import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
 import { type InputPaths, recognise } from '../../member/paths.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
-import { schemaVersionOf } from '../../store/schema/state.ts';
+import { ignoreDataError, isDataError } from '../../state/base.ts';
+import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
 import { hashKV } from '../inspect/hashkv.ts';
 
 export interface ManifestOptions {
@@ -67,7 +68,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const { path, walDir, cuts, opened } = options;
   const input = opened?.files ?? recognise(path, { walDir });
   const pacer = new Pacer({ signal: context.signal });
-  const state = existsSync(input.database) ? readSchemaLeniently(input.database) : undefined;
+  const state = readableSchemaOf(input.database);
   const { files, log } = await chooseFiles(
     input,
     { ...options, consistentIndex: state?.consistentIndex },
@@ -111,6 +112,15 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   return { manifest, parts, input };
 }
 
+/** Returns undefined if the database cannot be opened, which the check then reports. */
+function readableSchemaOf(path: string): SchemaState | undefined {
+  try {
+    return readSchemaLeniently(path);
+  } catch (error) {
+    return ignoreDataError(error);
+  }
+}
+
 function kindOf({ kind }: InputPaths, isRunning: boolean): BundleKind {
   if (kind === 'backup' || kind === 'database') return kind;
   return isRunning ? 'running member' : 'member';
@@ -133,12 +143,14 @@ async function chooseFiles(
   // An old segment may hold the only intact copy of a key.
   const chosen = acceptsDamage ? { ...needed, segments } : needed;
   const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
-  // A raft snapshot beyond the end of the WAL shows that writes are lost.
-  const later = listNames(snapDir).filter(
-    (name) => (parseSnapName(name)?.index ?? 0) > (all.range?.lastIndex ?? 0),
-  );
+  // A raft snapshot beyond the end of the WAL shows that writes are lost, and a received database can hold them.
+  const later = listNames(snapDir).filter((name) => {
+    const receivedIndex = parseInt(/^([0-9a-f]{16})\.snap\.db$/.exec(name)?.[1] ?? '0', 16);
+    const isNewer = receivedIndex > (acceptsDamage ? 0 : (consistentIndex ?? 0));
+    return isNewer || (parseSnapName(name)?.index ?? 0) > (acceptsDamage ? 0 : (all.range?.lastIndex ?? 0));
+  });
   const files = [
-    first,
+    ...(existsSync(database) ? [first] : []),
     ...[...new Set([...chosen.snaps, ...later])]
       .sort()
       .map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),
@@ -243,7 +255,7 @@ async function hashOf(
     const { hash, hashRevision, compactRevision } = await hashKV(database, { revision: 0 }, context);
     return { hash, revision: hashRevision, compactRevision };
   } catch (error) {
-    if (damage.length > 0 && error instanceof CorruptError) return undefined;
+    if (damage.length > 0 && isDataError(error)) return undefined;
     throw error;
   }
 }

@@ -96,6 +96,8 @@ interface Original extends Disposable {
   source: Source;
   /** Path of the file that was written last. */
   newestPath: string;
+  /** One sentence for each loss that the operator has accepted. */
+  losses: string[];
   notes: string[];
   assertUnchanged(): void;
 }
@@ -136,11 +138,14 @@ async function editOpened(
   if (!isMember && options.walDir !== undefined)
     throw new UsageError('usage.arguments', `--wal-dir requires a data directory, but ${path} is not one`);
   if (input.isLocked()) throw runningMember(files.database);
-  const memberDir = isMember || options.acceptsLoss ? undefined : memberAround(input.path);
-  if (memberDir)
-    assertNoLoss('recover.loss', `${path} lacks any writes that only its WAL holds`, `edit ${memberDir}`);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
   using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));
+  if (!options.acceptsLoss)
+    assertNoLoss(
+      'recover.loss',
+      original.losses[0],
+      `edit ${memberAround(input.path) ?? 'its data directory'}`,
+    );
   const changed = await change(original, options.changes, pacer);
 
   const sizeBeforeBytes = original.source.size;
@@ -207,7 +212,8 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
     rows: new Overlay(new BoltView(database.source)),
     source: database.source,
     newestPath: files.database,
-    notes: isBackup ? [] : ['a database alone can lack the last writes; edit its data directory instead'],
+    losses: isBackup ? [] : ['a database without its WAL can lack the last writes'],
+    notes: [],
     assertUnchanged: () => assertUnchanged(database),
     [Symbol.dispose]: () => database.close(),
   };
@@ -248,7 +254,8 @@ async function openMember(
       rows,
       source: base.database.source,
       newestPath: base.wal.segments.at(-1)!.path,
-      notes: [...losses, ...describeReplay(replay), ...describePeers(members.length)],
+      losses,
+      notes: [...describeReplay(replay), ...describePeers(members.length)],
       assertUnchanged: () => base.assertUnchanged(),
       [Symbol.dispose]: () => base.close(),
     };
@@ -272,7 +279,7 @@ function assertNoLoss(code: ErrorCode, loss: string | undefined, remedy: string)
 
 /** Makes the changes in memory, and adds the origin record. */
 async function change(
-  { rows, source, newestPath, notes }: Original,
+  { rows, source, newestPath, losses, notes }: Original,
   wanted: EditChanges,
   pacer: Pacer,
 ): Promise<
@@ -295,7 +302,11 @@ async function change(
   const { revision } = keys;
   const earlier = originOf(schema, revisionBefore);
   const origin = encodeOrigin(
-    { command: 'edit', changes: [...(earlier?.changes ?? []), ...changes], isLossy: earlier?.isLossy },
+    {
+      command: 'edit',
+      changes: [...(earlier?.changes ?? []), ...losses, ...changes],
+      isLossy: earlier?.isLossy || losses.length > 0,
+    },
     { ...schema, revision },
   );
   rows.put('meta', Buffer.from(ORIGIN_KEY), origin);
@@ -304,7 +315,7 @@ async function change(
     changes,
     deletedKeys,
     deletedCount,
-    notes: keepsDeleted ? [...notes, HISTORY_NOTE] : notes,
+    notes: [...losses, ...notes, ...(keepsDeleted ? [HISTORY_NOTE] : [])],
     appliedIndex: applier.consistentIndex,
     revision,
   };

@@ -20,6 +20,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
@@ -252,7 +253,14 @@ async function replayAndCompare(
     if (!claim.until || result.revision < source.compactRevision) return 'it lacks revisions';
     return await findDifferentRow(new AtRevision(rows, result.revision), result.rows, ['key'], pacer);
   }
-  if (links.length === 0) return await findDifferentRow(rows, result.rows, COMPARED_BUCKETS, pacer);
+  if (links.length === 0) {
+    const compare = (): Promise<string | undefined> =>
+      findDifferentRow(rows, result.rows, COMPARED_BUCKETS, pacer);
+    if ((await compare()) === undefined) return undefined;
+    // Like etcd, a replay first finishes an interrupted compaction.
+    (await MvccStore.open(rows, pacer)).pending?.finish();
+    return await compare();
+  }
   let replayed = await replayLinks(links, source, audit, false);
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);

@@ -5,7 +5,6 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   utimesSync,
   writeFileSync,
@@ -41,11 +40,6 @@ const LEASE = 0x6155a1fc06338611n;
 const SHRINK: EditChanges = { deletePrefixes: [Buffer.from('big'), Buffer.from('key')], compact: 'latest' };
 
 const databaseIn = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
-
-function databaseWithoutWal(dataDir: string): string {
-  rmSync(join(dataDir, 'member', 'wal'), { recursive: true });
-  return databaseIn(dataDir);
-}
 
 /** Without `output`, it makes a dry run. */
 function edit(
@@ -131,7 +125,8 @@ describe('edit of a backup', () => {
   test('disables authentication and keeps the users', async (t) => {
     const dataDir = copyFixture(scratch(t), '3.6');
     await editRows(dataDir, 'auth', { authEnabled: Uint8Array.of(1) });
-    const { output, changes } = await editFile(t, { disableAuth: true }, databaseWithoutWal(dataDir));
+    const output = join(scratch(t), 'out.db');
+    const { changes } = await edit({ file: dataDir, output }, { disableAuth: true });
     assert.deepEqual(changes, ['disabled authentication']);
     assert.deepEqual((await editFile(t, { disableAuth: true }, output)).changes, [
       'authentication is already disabled',
@@ -178,11 +173,12 @@ describe('edit of a backup', () => {
 
   test('writes nothing if the result would be damaged', async (t) => {
     const dataDir = copyFixture(scratch(t), '3.6');
-    const [file, output] = [databaseWithoutWal(dataDir), join(scratch(t), 'out.db')];
+    const [file, output] = [databaseIn(dataDir), join(scratch(t), 'out.db')];
     const id = rowsIn(file, 'members')[0]!.replace('members/', '');
     const learner = `{"id":${BigInt(`0x${id}`)},"peerURLs":["http://10.0.0.1:2380"],"isLearner":true}`;
     await editRows(dataDir, 'members', { [id]: learner });
-    await assert.rejects(edit({ file, output }, SHRINK), /would be DAMAGED: every member/);
+    const editing = editDatabase(file, { changes: SHRINK, output, acceptsLoss: true }, plainContext());
+    await assert.rejects(editing, /would be DAMAGED: every member/);
     assert.deepEqual(readdirSync(dirname(output)), []);
   });
 
@@ -338,6 +334,12 @@ test('rejects a database that has lost a bucket, which the result would hide', a
 test('refuses the database of a member without the WAL beside it', async () => {
   const file = databaseIn(unpackSparsely('tail/tail-before-3.6.tar.gz'));
   await assert.rejects(edit({ file }, { compact: 'latest' }), { code: 'recover.loss' });
+});
+
+test('edits a member whose compaction is unfinished', async (t) => {
+  const dataDir = join(scratch(t), 'data');
+  await restoreSnapshot(BACKUP, { target: { dataDir }, bump: 100 }, plainContext());
+  await assert.doesNotReject(edit({ file: dataDir }, { disarm: true }));
 });
 
 test('deletes a key that is given twice', async (t) => {

@@ -1,5 +1,6 @@
 /** Examines one member before its data is compared: integrity, identity and raft position. */
 import { join } from 'node:path';
+import { listNames } from '../../../bytes/disk/directory.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { assertKnownVersion } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
@@ -7,6 +8,7 @@ import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
+import { parseSnapName } from '../../../format/snap/file.ts';
 import { listSegments } from '../../../format/wal/reader.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { voterIdsOf } from '../../../member/membership.ts';
@@ -54,6 +56,8 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   last: WalPosition | undefined;
   /** The reason why the WAL may have had more entries, such as `is truncated`. */
   endLoss?: string | undefined;
+  /** Index of the newest raft snapshot, by its file name. */
+  snapIndex?: number;
   /** Commit index recorded in the WAL. */
   commit: number | undefined;
   /** Current revision, or 0 if the records are unreadable. */
@@ -95,6 +99,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     facts.logEnd !== undefined && damageCount === 0 ? listSegments(files.walDir!).segments : [];
   const endLoss =
     segments.length > 0 && !input.isLocked() ? (await examineWal(segments, pacer)).endLoss : undefined;
+  const snapNames = files.memberDir === undefined ? [] : listNames(join(files.memberDir, SNAP_DIRECTORY));
   return {
     path,
     kind,
@@ -114,6 +119,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     applied,
     last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),
     endLoss,
+    snapIndex: Math.max(0, ...snapNames.map((name) => parseSnapName(name)?.index ?? 0)),
     commit: facts.logCommit,
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,

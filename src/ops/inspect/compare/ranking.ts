@@ -158,8 +158,8 @@ export function judgeCompleteness(
     : (doubt ?? judged[0]);
 }
 
-const knownCommitOf = ({ applied, commit = 0 }: ComparedMember): number =>
-  Math.max(applied?.index ?? 0, commit);
+const knownCommitOf = ({ applied, commit = 0, snapIndex = 0 }: ComparedMember): number =>
+  Math.max(applied?.index ?? 0, commit, snapIndex);
 
 /**
  * An acknowledged write is in the WALs of a majority of the voters. If the voters that were not compared are fewer than a

@@ -12,7 +12,7 @@ import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
-import { isDataError, openBase } from '../../../state/base.ts';
+import { ignoreDataError, isDataError, openBase } from '../../../state/base.ts';
 import { findAnchors } from '../../../state/rebuild/anchors.ts';
 import type { BackendView } from '../../../store/backend/backend.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
@@ -133,10 +133,6 @@ async function hasWrittenRecord({ files }: OpenedInput, backup: BackendView, pac
   const usable = await readUsableWal(files.walDir, pacer).catch(ignoreDataError);
   const entries = usable?.wal.entries({ after: 0, upTo: Infinity }) ?? [];
   return (await findAnchors(backup, entries, pacer)).length > 0;
-}
-
-function ignoreDataError(error: unknown): undefined {
-  if (!isDataError(error)) throw error;
 }
 
 /** Compares the puts at common revisions. Returns undefined if the input has no readable record. */

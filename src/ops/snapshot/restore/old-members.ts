@@ -10,7 +10,7 @@ import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { readFinalCluster, readWal } from '../../../member/reader.ts';
 import { readDatabaseSchema } from '../../../member/schema-reader.ts';
-import { isDataError } from '../../../state/base.ts';
+import { ignoreDataError, isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
 
 export interface OldMembers {
@@ -27,10 +27,15 @@ export async function readOldMembers(paths: readonly string[], context: Context)
   const found: OldMembers[] = [];
   for (const path of paths) {
     using input = await openDamagedInput(path, {}, context);
-    const cluster = await readDirectoryCluster(input);
     if (input.kind === 'backup') continue;
     const schema = schemaOrEmpty(input.files.database);
-    if (!cluster) {
+    const wal =
+      input.files.walDir &&
+      (await readWal(input.files.walDir, new Pacer({ signal: context.signal })).catch(ignoreDataError));
+    // A change of the members that is not known to be committed needs the operator's review.
+    const cluster =
+      wal && (await readDirectoryCluster(input, Math.max(wal.commit, schema.consistentIndex ?? 0)));
+    if (!wal || !cluster) {
       // Without raft's files, the rows of the database are the best evidence.
       const { members, removedMembers, consistentIndex: lastIndex = 0 } = schema;
       if (members.length > 0) found.push({ path, members, removedMembers, lastIndex });
@@ -39,19 +44,23 @@ export async function readOldMembers(paths: readonly string[], context: Context)
     const { members } = cluster;
     const rowIds = schema.members.map(({ id }) => id);
     const staleIds = rowIds.filter((id) => members.every((member) => member.id !== id));
-    const { lastIndex } = await readWal(input.files.walDir!, new Pacer({ signal: context.signal }));
+    const { lastIndex } = wal;
     found.push({ path, members, removedMembers: [...cluster.removedMembers, ...staleIds], lastIndex });
   }
   return found;
 }
 
 /** Returns raft's members of a data directory, also if its database is lost. Returns undefined if they are unknown. */
-export async function readDirectoryCluster({ files, context }: OpenedInput): Promise<V2Store | undefined> {
+export async function readDirectoryCluster(
+  { files, context }: OpenedInput,
+  indexMax = Infinity,
+): Promise<V2Store | undefined> {
   if (files.memberDir === undefined) return undefined;
   const cluster = await readFinalCluster(
     schemaOrEmpty(files.database),
     files,
     new Pacer({ signal: context.signal }),
+    indexMax,
   );
   return cluster?.members.length ? cluster : undefined;
 }
