@@ -112,6 +112,9 @@ export async function walkDatabase(
   return walk;
 }
 
+/** Stands for marks that are unreadable. With it, a compaction explains any missing record. */
+export const UNREAD_MARKS: CompactionMarks = { scheduled: Number.MAX_SAFE_INTEGER, finished: undefined };
+
 function marksOf(bolt: BoltFile, sinks: DatabaseSinks): CompactionMarks {
   try {
     return readMarks(bolt);
@@ -119,7 +122,7 @@ function marksOf(bolt: BoltFile, sinks: DatabaseSinks): CompactionMarks {
     if (!(error instanceof CorruptError)) throw error;
     // Only a malformed compaction mark is reported here. Damaged pages are reported later, by the walk.
     if (error.code === 'mvcc.compaction') sinks.content?.(findingOf(error));
-    return { scheduled: Number.MAX_SAFE_INTEGER, finished: undefined };
+    return UNREAD_MARKS;
   }
 }
 

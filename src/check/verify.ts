@@ -25,6 +25,7 @@ import {
   type DatabaseWalk,
   type DatabaseWalkOptions,
   splitByLayer,
+  UNREAD_MARKS,
   walkDatabase,
 } from './database.ts';
 import { assertEtcdBuckets, hasDatabaseRemains } from './file-cause.ts';
@@ -336,7 +337,7 @@ function factsOf(
     ...(isCounted('members') && { members: state.members.length }),
     ...(isCounted('lease') && { leases: walk.leases.count }),
   };
-  const compactRevision = compactRevisionOf(walk.marks);
+  const compactRevision = walk.marks === UNREAD_MARKS ? -1 : compactRevisionOf(walk.marks);
   if (compactRevision >= 0) facts.compactRevision = compactRevision;
   // Counts of a part of the records would look like those of a smaller database.
   const hasUnreadRecord = findings.some(({ code }) => code === 'mvcc.value' || code === 'mvcc.revision-key');

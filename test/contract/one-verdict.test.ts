@@ -56,3 +56,12 @@ test('refuses to restore below an old revision that is larger than 2^53', async 
   const restore = ['restore', fixture('snap/snap-3.6.db'), '--dry-run', '--old-data-dir', dataDir];
   assert.deepEqual(exitCodesOf(restore), [5]);
 });
+
+test('invents no revision and no hash if the compaction mark is unreadable', (t) => {
+  const content = Buffer.from(readFixture('snap/snap-3.6.db')).subarray(0, -32).toString('latin1');
+  const write = (text: string): string => writeBackup(t, Buffer.from(text, 'latin1'));
+  const badMark = write(content.replace(/(finishedCompactRev[^]{8})_/g, '$1^'));
+  assert.match(runProgram(['verify', badMark]).stdout, /revision 19 \(compaction unknown\)/);
+  const badPage = write(content.replaceAll(`meta${'\0'.repeat(24)}\x02`, `meta${'\0'.repeat(24)}\x42`));
+  assert.deepEqual(exitCodesOf(['hashkv', badMark], ['hashkv', badPage]), [3, 3]);
+});

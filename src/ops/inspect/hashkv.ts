@@ -2,14 +2,17 @@
 import { isThere } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
+import { throwDamage } from '../../check/agreement.ts';
 import { CorruptError } from '../../errors.ts';
+import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { openBase } from '../../state/base.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
-import { assertUnchanged, openDatabase } from '../../store/database.ts';
+import { assertUnchanged, checkLostBuckets, openDatabase } from '../../store/database.ts';
 import { hashKv, type RevisionHash } from '../../store/mvcc/hash.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
+import { readRows } from '../../store/schema/rows.ts';
 
 export type HashKVReport = RevisionHash;
 
@@ -63,6 +66,10 @@ async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise
   using database = openDatabase(input.database);
   try {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
+    // The hash depends on the compaction, which a damaged bucket `meta` would hide.
+    const checked = new BoltFile(database.source);
+    if (checked.bucket('key')) checkLostBuckets(checked, throwDamage);
+    readRows(checked, 'meta');
     const report = await hashKv(database.bolt, { revision: options.revision, pacer });
     assertUnchanged(database);
     return report;

@@ -126,7 +126,8 @@ describe('edit of a backup', () => {
     const dataDir = copyFixture(scratch(t), '3.6');
     await editRows(dataDir, 'auth', { authEnabled: Uint8Array.of(1) });
     const output = join(scratch(t), 'out.db');
-    const { changes } = await edit({ file: dataDir, output }, { disableAuth: true });
+    const options = { changes: { disableAuth: true }, output, acceptsLoss: true };
+    const { changes } = await editDatabase(databaseIn(dataDir), options, plainContext());
     assert.deepEqual(changes, ['disabled authentication']);
     assert.deepEqual((await editFile(t, { disableAuth: true }, output)).changes, [
       'authentication is already disabled',
