@@ -65,3 +65,10 @@ test('invents no revision and no hash if the compaction mark is unreadable', (t)
   const badPage = write(content.replaceAll(`meta${'\0'.repeat(24)}\x02`, `meta${'\0'.repeat(24)}\x42`));
   assert.deepEqual(exitCodesOf(['hashkv', badMark], ['hashkv', badPage]), [3, 3]);
 });
+
+test('restores no database whose small buckets have damaged pages', (t) => {
+  const content = Buffer.from(readFixture('snap/snap-3.6.db')).subarray(0, -32).toString('latin1');
+  const withSequence = content.replaceAll(`authRoles${'\0'.repeat(9)}`, `authRoles${'\0'.repeat(8)}\x01`);
+  const path = writeBackup(t, Buffer.from(withSequence, 'latin1'));
+  assert.deepEqual(exitCodesOf(['verify', path], ['restore', path, '--dry-run']), [3, 3]);
+});

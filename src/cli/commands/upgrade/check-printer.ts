@@ -26,7 +26,7 @@ export function upgradeText(report: UpgradeReport): string {
 function contentOf({ kind, from, isRunning, facts }: UpgradeReport): string {
   const parts = [`${kind} of ${from === undefined ? 'an unknown etcd' : `etcd ${from}`}`];
   if (isRunning) parts[0] += ', running';
-  parts.push(`cluster version ${facts['clusterVersion'] ?? 'not set'}`);
+  parts.push(`cluster version ${facts['clusterVersion'] ?? 'unknown'}`);
   if (facts['members'] !== undefined)
     parts.push(`${facts['members']} member${facts['members'] === 1 ? '' : 's'}`);
   const quota = Number(facts['quota']);

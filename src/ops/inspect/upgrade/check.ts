@@ -84,6 +84,9 @@ async function checkOpened(
     void damage.push({ hint: `etcdkit snapshot verify ${pathArgument(path)}`, ...finding });
   const read = await readUpgradeInput(opened, report);
   const data = await judgeData(read, context);
+  const isSchemaRead = [...damage, ...data.findings].every(
+    ({ severity, where }) => severity === 'note' || (where.bucket ?? 'key') === 'key',
+  );
   // `judgeData` checks all pages. If it found damage, drop the findings from reading the metadata buckets, because they
   // would be duplicates.
   if (data.findings.length > 0) damage.length = 0;
@@ -114,8 +117,16 @@ async function checkOpened(
     from,
     to,
     findings: findings.map((finding) => ({ ...finding, where: { file: path, ...finding.where } })),
-    checked: [...IN_DATABASE, ...(data.isChecked ? [DATA] : []), ...(whole ? IN_FILES : [])],
-    unseen: [...(data.isChecked ? [] : [DATA]), ...(whole ? [] : IN_FILES)],
+    checked: [
+      ...(isSchemaRead ? IN_DATABASE : []),
+      ...(data.isChecked ? [DATA] : []),
+      ...(whole ? IN_FILES : []),
+    ],
+    unseen: [
+      ...(isSchemaRead ? [] : IN_DATABASE),
+      ...(data.isChecked ? [] : [DATA]),
+      ...(whole ? [] : IN_FILES),
+    ],
     facts: {
       ...stored(read),
       ...(memberCount === undefined ? {} : { members: memberCount }),

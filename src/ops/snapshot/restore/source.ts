@@ -154,6 +154,10 @@ export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Pr
   const report: FindingSink = (finding) => {
     if (finding.code !== 'schema.membership') throwDamage(finding);
   };
-  const sinks = { pages: () => {}, content: undefined, schema: report };
+  // The copy checks the pages of the records, and does not use the freelist.
+  const pages: FindingSink = (finding) => {
+    if (finding.where.bucket !== undefined) throwDamage(finding);
+  };
+  const sinks = { pages, content: undefined, schema: report };
   checkSchema(await walkDatabase(new BoltFile(source), sinks, pacer, { skipsRecords: true }), report);
 }
