@@ -53,7 +53,10 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
     if (source && !isSource && damage !== undefined) loss ??= await findForeignRecords(database, audit);
     if (loss) {
       audit.losses.push(loss);
-      audit.rivals.set(database, loss.kind === 'later-writes' ? 'later' : 'foreign');
+      // In one history, a later entry does not have a lower revision.
+      const isReordered =
+        source !== undefined && damage === undefined && database.revision < audit.result.revision;
+      audit.rivals.set(database, loss.kind === 'later-writes' && !isReordered ? 'later' : 'foreign');
     } else if (
       isCompared &&
       (await agrees(database, audit, source)) &&
