@@ -2,7 +2,7 @@
 import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
 import type { ErrorCode, Finding, FindingSink, Severity, Where } from '../errors.ts';
-import { role, user, type User } from '../format/proto/authpb.ts';
+import { role, user } from '../format/proto/authpb.ts';
 import { alarmName, ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
@@ -264,8 +264,7 @@ function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void
 /** Reports user and role rows that etcd would never write. Rows that do not decode are reported by `decodeSchema`. */
 function checkMessages(walk: DatabaseWalk, report: Report): void {
   const isWhole = {
-    authUsers: (value: Uint8Array): boolean =>
-      isCanonical(user, value) && matchesNoPassword(user.decode(value)),
+    authUsers: (value: Uint8Array): boolean => isCanonical(user, value),
     authRoles: (value: Uint8Array): boolean =>
       isCanonical(role, value) && role.decode(value).keyPermission.every(({ key }) => key.length > 0),
   };
@@ -282,11 +281,6 @@ function checkMessages(walk: DatabaseWalk, report: Report): void {
       );
     }
   }
-}
-
-/** Returns whether the password is empty exactly when the option `noPassword` is set. */
-function matchesNoPassword({ password, options }: User): boolean {
-  return (password.length === 0) === (options?.noPassword ?? false);
 }
 
 function checkMarks(walk: DatabaseWalk, report: Report): void {

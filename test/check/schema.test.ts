@@ -193,18 +193,6 @@ describeCases('users and roles', [
   [
     'schema.auth',
     'lossy',
-    /key "root": the row is not one that etcd writes/,
-    { buckets: { authUsers: [userRow({ password: text('') })] } },
-  ],
-  [
-    'schema.auth',
-    'lossy',
-    /key "root": the row is not one that etcd writes/,
-    { buckets: { authUsers: [userRow({ options: { noPassword: true } })] } },
-  ],
-  [
-    'schema.auth',
-    'lossy',
     /key "reader": the row is not one that etcd writes/,
     {
       buckets: {
@@ -305,6 +293,14 @@ describe('reports nothing', () => {
     [
       'when a compaction is pending at an existing revision',
       pending([put(2, 'a'), deletion(3, 'a'), put(4, 'b')], 3),
+    ],
+    [
+      'when a password was changed to an empty one',
+      { buckets: { authUsers: [userRow({ password: text('') })] } },
+    ],
+    [
+      'when etcd 3.4 has set the password of a user without one',
+      { buckets: { authUsers: [userRow({ options: { noPassword: true } })] } },
     ],
     ['in term 1', meta({ term: encodeIndex(1) })],
     [
