@@ -1,5 +1,5 @@
 /** Compares the users, roles and leases of the source with the entries that have added or deleted them. */
-import { encodeString } from '../../bytes/text/go-text.ts';
+import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
@@ -18,10 +18,19 @@ export async function auditAccounts(audit: AuditCase, source: ProvenSource): Pro
   if (!wal || !witness || !schemaTraitsOf(schema).keepsBucketsCurrent || schema.alarms.length > 0) return;
   const seen = new Set<string>();
   let isOpenToAll = !schema.isAuthEnabled;
+  // Enabling authentication fails unless the user root has the role root.
+  let isRootReady = schema.users.some(
+    ({ name, roles }) => decodeString(name) === 'root' && roles.includes('root'),
+  );
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: index }, 'backward')) {
     const request = v3RequestOf(entry);
     // Before these entries, it is unknown which requests were allowed.
     if (request?.alarm && request.alarm.alarm !== ALARM_TYPE.none) return;
+    if (request?.authEnable && isOpenToAll && isRootReady) {
+      const message = `${witness.name} has authentication off, but entry ${entry.index} has enabled it`;
+      return void losses.push({ kind: 'bucket', message });
+    }
+    if (request?.authUserGrantRole?.user === 'root') isRootReady = false;
     if (request?.authEnable || request?.authDisable) isOpenToAll = false;
     if (pacer.isDue()) await pacer.yieldIfDue();
     const change = request && accountChangeOf(request);
@@ -39,8 +48,8 @@ export async function auditAccounts(audit: AuditCase, source: ProvenSource): Pro
 const RAISED_TTL_MAX = 75n;
 
 /**
- * Records a loss for a lease that is missing after its grant, or whose TTL differs in one bit from that of its grant. A
- * grant can fail if there is an alarm, or if the lease exists.
+ * Records a loss for a lease that is missing after its grant, remains after its revocation, or whose TTL differs in one
+ * bit from that of its grant. A grant can fail if there is an alarm, or if the lease exists.
  */
 export async function auditLeases(
   { ownWals, losses, pacer }: AuditCase,
@@ -50,11 +59,18 @@ export async function auditLeases(
   const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
   if (!wal || !witness || !schemaTraitsOf(schema).keepsBucketsCurrent) return;
   const [missing, altered, confirmed] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
+  const revoked = new Set<bigint>();
+  // With authentication or an alarm, a revocation can fail.
+  const isRevocationCertain =
+    wal.cluster.lastAccessChange === 0 && !schema.isAuthEnabled && schema.alarms.length === 0;
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: index })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { leaseGrant: grant, leaseRevoke, alarm } = v3RequestOf(entry) ?? {};
     if (alarm && alarm.alarm !== ALARM_TYPE.none) missing.clear();
     if (leaseRevoke) missing.delete(leaseRevoke.id);
+    if (leaseRevoke && isRevocationCertain && rows.get('lease', leaseKey(leaseRevoke.id)))
+      revoked.add(leaseRevoke.id);
+    if (grant) revoked.delete(grant.id);
     if (!grant || grant.id === 0n || grant.ttl > TTL_MAX) continue;
     const row = rows.get('lease', leaseKey(grant.id));
     if (!row && schema.alarms.length === 0) missing.add(grant.id);
@@ -64,10 +80,10 @@ export async function auditLeases(
     if (bits === 0n || (grant.ttl < ttl && ttl <= RAISED_TTL_MAX)) confirmed.add(grant.id);
     else if ((bits & (bits - 1n)) === 0n) altered.add(grant.id);
   }
-  if (missing.size > 0 || [...altered].some((id) => !confirmed.has(id)))
+  if (missing.size + revoked.size > 0 || [...altered].some((id) => !confirmed.has(id)))
     losses.push({
       kind: 'bucket',
-      message: `the leases of ${witness.name} contradict their grants in the WAL`,
+      message: `the leases of ${witness.name} contradict their entries in the WAL`,
     });
 }
 

@@ -146,8 +146,9 @@ function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
 
 /** Returns whether the files show the whole v2 store: from the first entry, or from a raft snapshot. */
 function hasV2Store({ snapDir, wal: own }: MemberWitness): boolean {
-  const { wal } = own!;
-  if (wal.spans()[0]?.firstIndex === 1 || wal.isRestored) return true;
+  const { wal, isDamaged } = own!;
+  // Without damage, a gap comes from a snapshot of the leader, whose v2 store is only in its .snap file.
+  if ((isDamaged ? wal.spans()[0]?.firstIndex : wal.firstIndex) === 1) return true;
   return readUsableSnaps(snapDir, { warn() {} }).snaps.some(
     ({ store, index }) => store && index + 1 >= wal.firstIndex,
   );
