@@ -258,3 +258,26 @@ describe('doubts a changed row that only another derivation covers', () => {
     await assertDoubted(/leases, users or roles|unusable/, (await changed(t, 1))[0]);
   });
 });
+
+describe('doubts a database that lacks the effect of', () => {
+  const root = [
+    { authUserAdd: { name: 'root', options: { noPassword: true } } },
+    { authUserGrantRole: { user: 'root', role: 'root' } },
+  ];
+  const cases: Record<string, [before: Request[], lost: Request, loss: RegExp]> = {
+    'a revocation': [
+      [{ leaseGrant: { id: 7n, ttl: 600n } }],
+      { leaseRevoke: { id: 7n } },
+      /leases of .* contradict/,
+    ],
+    'auth enable': [root, { authEnable: {} }, /has authentication off/],
+  };
+  for (const [name, [before, lost, loss]] of Object.entries(cases)) {
+    test(`${name}, beside a purged WAL`, async (t) => {
+      const member = await branch(t, 'a', 3);
+      member.apply(...before);
+      member.misapply(lost);
+      await assertDoubted(loss, await member.directory({ firstIndex: 5 }));
+    });
+  }
+});
