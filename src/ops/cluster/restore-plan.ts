@@ -122,7 +122,8 @@ export function isAsInSource(
   { leases }: Pick<GuardOptions, 'leases'>,
 ): boolean {
   const mayExpire = source.lease !== 0n && leases !== 'drop';
-  return compareBytes(live.value, source.value) === 0 && (live.lease === 0n || mayExpire);
+  const mustExpire = source.lease !== 0n && leases === 'recreate';
+  return compareBytes(live.value, source.value) === 0 && (live.lease === 0n ? !mustExpire : mayExpire);
 }
 
 function actionFor(

@@ -270,13 +270,13 @@ test('reports how it read the WAL of a member', () => {
   assert.match(stderr, /^Note: entries 19 to 61 of the WAL were applied/m);
 });
 
-test('takes a key with an equal value off its lease if leases are dropped', async () => {
+test('takes a key with an equal value off its lease if leases are dropped, and back onto one', async () => {
   const range = { from: Buffer.from('leased'), to: prefixEnd(Buffer.from('leased')) };
   const counts: number[] = [];
-  for (const leases of ['recreate', 'drop', 'drop'] as const) {
+  for (const leases of ['recreate', 'drop', 'drop', 'recreate'] as const) {
     const record = join(folder, `dropped-${counts.length}.jsonl`);
     const options = { range, server: { endpoint }, record, guard: 'any', leases, isDryRun: false } as const;
     counts.push((await restoreKeys(fixture('snap/snap-3.6.db'), options, plainContext())).writtenCount);
   }
-  assert.deepEqual(counts, [2, 2, 0]);
+  assert.deepEqual(counts, [2, 2, 0, 2]);
 });
