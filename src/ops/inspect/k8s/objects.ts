@@ -2,7 +2,7 @@
 import { prefixEnd } from '../../../bytes/memory/order.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { ToolError } from '../../../errors.ts';
+import { CorruptError, ToolError } from '../../../errors.ts';
 import { membersOf } from '../../../format/kube/members.ts';
 import { parseRegistryKey, type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
 import type { Resource } from '../../../format/kube/resources.ts';
@@ -81,6 +81,7 @@ export class KubeObjects {
   readonly #isMeant: IsMeant;
   /** A kind name that was requested but has no definition. The name is accepted only if a stored key uses it. */
   #unknownWord: string | undefined;
+  #hasUnreadableDefinition = false;
   readonly #deletions = { count: 0, revision: 0 };
 
   constructor(state: State, directory: KeyDirectory, pacer: Pacer, options: ObjectsOptions) {
@@ -110,6 +111,14 @@ export class KubeObjects {
       else yield object;
     }
     if (!isAnyMeant && this.#unknownWord !== undefined) {
+      if (this.#hasUnreadableDefinition)
+        throw new CorruptError(
+          'kube.kind',
+          `cannot resolve ${JSON.stringify(this.#unknownWord)}: a custom resource definition is unreadable`,
+          {
+            hint: 'if it is encrypted, pass --encryption-config',
+          },
+        );
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(this.#unknownWord)}`, {
         hint: `etcdkit k8s kinds ${pathArgument(this.state.path)} lists the stored types`,
       });
@@ -171,6 +180,7 @@ export class KubeObjects {
       const place = parseRegistryKey(entry.key, this.#options.registryPrefix);
       if (place?.kind !== 'CustomResourceDefinition') continue;
       const { object } = decodeKubeValue(this.state.valueOf(entry));
+      this.#hasUnreadableDefinition ||= !object;
       const { group, names } = membersOf(object?.['spec']);
       const { plural, kind, shortNames, categories } = membersOf(names);
       if (typeof group !== 'string' || typeof plural !== 'string' || typeof kind !== 'string') continue;
