@@ -247,7 +247,7 @@ async function openMember(
       assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
       assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
       assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');
-      assertNoLoss('recover.loss', unproven[0], 'edit another member');
+      assertNoLoss('recover.loss', unproven[0], 'recover all members with --keep-tail, and edit the result');
     }
     const losses = [...unproven, ...(isRemoved ? [removal] : [])];
     return {
