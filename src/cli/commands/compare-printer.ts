@@ -37,9 +37,10 @@ export function compareText(report: CompareReport): string {
   text += report.conflicts.map(conflictText).join('');
   text += divergences.map(divergenceText).join('');
   text += recommendationText(report);
-  for (const { rank, member, reasons } of ranking)
+  for (const [i, { rank, member, reasons }] of ranking.entries()) {
     text += line(String(rank), [member.path, reasons.join('; ')].filter((part) => part !== '').join(': '));
-  if (completeness) text += line('', completenessText(completeness));
+    if (i === 0 && completeness) text += line('', completenessText(completeness));
+  }
   return text;
 }
 
