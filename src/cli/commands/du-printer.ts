@@ -30,15 +30,10 @@ export function spaceText(report: SpaceReport, { heading, width }: SpaceTextOpti
   return text + forecastText(report);
 }
 
-/**
- * Describes the current revision and the last compaction. For a damaged file, it does not report an empty or never
- * compacted history, because the records may have been lost.
- */
-function historyText({ revision, compactRevision, total, forecast }: SpaceReport): string {
-  const isDamaged = forecast === undefined;
-  const revisionText = isDamaged && total.recordCount === 0 ? '' : `, revision ${revision}`;
-  if (compactRevision >= 0) return `${revisionText}, compacted at ${compactRevision}`;
-  return isDamaged ? revisionText : `${revisionText}, never compacted`;
+function historyText({ revision, compactRevision }: SpaceReport): string {
+  const text = revision === undefined ? '' : `, revision ${revision}`;
+  if (compactRevision === undefined) return text;
+  return `${text}, ${compactRevision < 0 ? 'never compacted' : `compacted at ${compactRevision}`}`;
 }
 
 function forecastText({ forecast, levelBytes }: SpaceReport): string {

@@ -66,9 +66,10 @@ export interface SpaceObserver {
 
 export interface SpaceReport {
   path: string;
-  revision: number;
-  /** Compaction revision, or −1 if never compacted. */
-  compactRevision: number;
+  /** Undefined if damage has left no record. */
+  revision: number | undefined;
+  /** Compaction revision, or −1 if never compacted. Undefined if damage may hide a compaction. */
+  compactRevision: number | undefined;
   /** Rows, largest first. */
   rows: SpaceRow[];
   others: OtherRows;
@@ -179,9 +180,10 @@ async function measureState(
   const shown = records
     ? await count(await read(() => state.rows.scan('key', records)), options, pacer)
     : all;
+  const isIntact = state.firstDamage() === undefined;
   return {
-    revision,
-    compactRevision,
+    revision: isIntact || all.total.recordCount > 0 ? revision : undefined,
+    compactRevision: isIntact || compactRevision >= 0 ? compactRevision : undefined,
     ...shown.finish(),
     total: shown.total,
     written,

@@ -205,8 +205,8 @@ describe('the defragmentation forecast', () => {
         context,
       );
       assert.equal(forecast?.defragmented.ours, sizeAfterBytes);
-      assert.equal(forecast?.compacted.ours, await sizeAfter(bytes, revision));
-      const middle = Math.floor((revision + compactRevision) / 2);
+      assert.equal(forecast?.compacted.ours, await sizeAfter(bytes, revision!));
+      const middle = Math.floor((revision! + compactRevision!) / 2);
       const before = await measure(bytes, { compactRevision: middle });
       assert.equal(before.forecast?.compacted.ours, await sizeAfter(bytes, middle));
     });
@@ -215,4 +215,14 @@ describe('the defragmentation forecast', () => {
   test('is omitted for a file that defrag refuses', async () => {
     assert.equal((await measure(fixture('bbolt/nested.db'))).forecast, undefined);
   });
+});
+
+test('leaves the revision and the compaction unknown if the root of the records is lost', async () => {
+  const bytes = Buffer.from(
+    buildDatabase({ records: Array.from({ length: 300 }, (_, i) => put(i + 2, `key${i}`)) }),
+  );
+  const bolt = new BoltFile(new MemorySource(bytes));
+  const start = bolt.bucket('key')!.root * bolt.live.pageSize;
+  const { revision, compactRevision } = await measure(bytes.fill(0, start, start + bolt.live.pageSize));
+  assert.deepEqual([revision, compactRevision], [undefined, undefined]);
 });
