@@ -17,14 +17,13 @@ import {
 } from '../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { envelope } from '../format/proto/snappb.ts';
-import { parseSnapName } from '../format/snap/file.ts';
+import { parseSnapName, receivedName, parseReceivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
-import { receivedName } from '../member/start.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import type { SchemaState } from '../store/schema/state.ts';
@@ -272,9 +271,10 @@ function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
     const path = join(directory, name);
     if (path === memberDatabaseOf(input.memberDir!)) continue;
     const size = entrySize(path);
-    const parsed = name.endsWith('.snap') ? parseSnapName(name) : undefined;
+    const parsed = parseSnapName(name);
     if (!parsed) {
-      bytes.push({ what: name.endsWith('.snap.db') ? name : 'other files', bytes: size, status: 'skipped' });
+      const what = parseReceivedName(name) === undefined ? 'other files' : name;
+      bytes.push({ what, bytes: size, status: 'skipped' });
       skipped.set(name, bytes.at(-1)!);
       reportOther(name, path, sink);
       continue;
@@ -316,7 +316,7 @@ function readCanonicalSnap(path: string): Snap {
 function reportOther(name: string, path: string, sink: FindingSink): void {
   const note = (message: string): void =>
     sink({ code: 'log.leftover', severity: 'note', where: { file: path }, message });
-  if (name.endsWith('.snap.db') || name === 'lost+found') return;
+  if (parseReceivedName(name) !== undefined || name === 'lost+found') return;
   if (name.endsWith('.broken')) note(`${name} was set aside because it could not be read`);
   else if (name.startsWith('db.tmp') || name.startsWith('tmp'))
     note(`${name} was left behind by an interrupted run, and may be removed`);

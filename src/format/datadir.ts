@@ -6,7 +6,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
-import { parseSnapName } from './snap/file.ts';
+import { parseSnapName, parseReceivedName } from './snap/file.ts';
 import { parseSegmentName } from './wal/name.ts';
 
 export const MEMBER_DIRECTORY = 'member';
@@ -70,7 +70,6 @@ interface Pattern {
   isDirectory?: boolean;
 }
 
-const HEX_16 = '[0-9a-f]{16}';
 const like = (kind: EntryKind, source: string, isDirectory = false): Pattern => {
   const pattern = new RegExp(`^(?:${source})$`);
   return { kind, test: (name) => pattern.test(name), isDirectory };
@@ -88,7 +87,7 @@ const PATTERNS: Record<'data' | 'member' | 'snap' | 'wal', Pattern[]> = {
   snap: [
     like('database', DATABASE_NAME),
     { kind: 'snapshot', test: (name) => parseSnapName(name) !== undefined },
-    like('received-database', String.raw`${HEX_16}\.snap\.db`),
+    { kind: 'received-database', test: (name) => parseReceivedName(name) !== undefined },
     like('broken-snapshot', String.raw`.+\.snap\.broken`),
     like('defrag-rest', String.raw`db\.tmp.*`),
     like('receive-rest', 'tmp.*'),

@@ -5,6 +5,7 @@ import { isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { UsageError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
+import { parseReceivedName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import { HEAD_SIZE, isDatabase, isSegment } from './file-type.ts';
@@ -20,8 +21,6 @@ export interface InputFiles {
   snapDir: string | undefined;
 }
 
-const RECEIVED_DATABASE = /^[0-9a-f]{16}\.snap\.db$/;
-
 /** Throws `kind.unknown` for a directory without a file of etcd, and `io.` errors. */
 export function listMemberFiles(input: OpenedInput): InputFiles {
   const { path } = input;
@@ -36,7 +35,7 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   if (memberDir === undefined) return { databases: [], segments, walDir, snapDir: undefined };
   const snapDir = join(memberDir, SNAP_DIRECTORY);
   const received = listNames(snapDir).flatMap((name) =>
-    RECEIVED_DATABASE.test(name) ? join(snapDir, name) : [],
+    parseReceivedName(name) === undefined ? [] : join(snapDir, name),
   );
   return {
     databases: [...(database === undefined ? [] : [database]), ...received],

@@ -1,10 +1,12 @@
 /** Selects the snapshots and WAL segments that etcd reads when it starts from a member's database. */
+import { listNames } from '../bytes/disk/directory.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import type { Finding } from '../errors.ts';
+import { receivedName, parseReceivedName, parseSnapName } from '../format/snap/file.ts';
 import type { Segment, WalEvent } from '../format/wal/reader.ts';
 import { EffectiveWal } from './effective-wal.ts';
 import { readSnapDirectory } from './snap-reader.ts';
-import { committedRecords, findStartSnap, receivedName, type SnapPoint } from './start.ts';
+import { committedRecords, findStartSnap, type SnapPoint } from './start.ts';
 
 /** The range of WAL entries, excluding overwritten ones. */
 export interface WalRange {
@@ -77,4 +79,21 @@ export function chooseMemberFiles({ snapDir, segments, log, consistentIndex }: P
     snaps: [...(snap ? [snap.name] : []), ...received].sort(),
     segments: segments.slice(Math.max(0, first)),
   };
+}
+
+/**
+ * Returns the names of the raft snapshots beyond the end of the WAL, which show that writes are lost, and of the received
+ * databases beyond the consistent index, which can hold them.
+ */
+export function listLaterSnaps(
+  snapDir: string,
+  {
+    consistentIndex = 0,
+    lastIndex = 0,
+  }: { consistentIndex?: number | undefined; lastIndex?: number | undefined },
+): string[] {
+  return listNames(snapDir).filter(
+    (name) =>
+      (parseReceivedName(name) ?? 0) > consistentIndex || (parseSnapName(name)?.index ?? 0) > lastIndex,
+  );
 }

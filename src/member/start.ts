@@ -5,6 +5,7 @@
  * the last such record itself. `upgrade.ts` checks the versions stored in the data. Source: etcd v3.6 and v3.7
  * server/etcdserver/bootstrap.go; confirmed with real servers.
  */
+import { receivedName } from '../format/snap/file.ts';
 import type { SegmentName } from '../format/wal/name.ts';
 import { TRAITS, type Version } from '../store/versions.ts';
 
@@ -89,11 +90,6 @@ function lackOfVoters(
 ): string | undefined {
   if (!hasState || commit > 0 || consistentIndex === 0 || !TRAITS[version].readsSnapFile) return undefined;
   return `the database has applied entry ${consistentIndex}, but the WAL commits no entry, not even a member`;
-}
-
-/** Returns the file name of the database that a leader sent with the raft snapshot at `index`. */
-export function receivedName(index: number): string {
-  return `${index.toString(16).padStart(16, '0')}.snap.db`;
 }
 
 /** Default of `--quota-backend-bytes` (etcd v3.6 server/storage/quota.go). */

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
+import { receivedName } from '../format/snap/file.ts';
 import { chooseSegments } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
@@ -12,7 +13,7 @@ import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
 import { EffectiveWal } from './effective-wal.ts';
 import type { MemberPaths } from './paths.ts';
 import { type BrokenSnap, readSnapDirectory, type Snap } from './snap-reader.ts';
-import { findStartSnap, receivedName } from './start.ts';
+import { findStartSnap } from './start.ts';
 
 /** Position at which to truncate a segment. */
 export interface Cut {

@@ -1,11 +1,12 @@
 /** Scans a WAL with all checks of its records, and selects the segments that can be applied. */
 import { basename } from 'node:path';
+import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isThere } from '../bytes/disk/directory.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, type Finding, type FindingSink } from '../errors.ts';
 import { SEGMENT_SIZE } from '../format/wal/layout.ts';
 import { listSegments, type WalEvent, type Segment } from '../format/wal/reader.ts';
-import { EffectiveWal } from './effective-wal.ts';
+import { EffectiveWal, isCertainSpan } from './effective-wal.ts';
 import { checkBeginning, checkFirstEntry, wrongRecordType } from './wal-records.ts';
 
 /** Reads every record once and reports damage to `sink`. `segments` must not be empty. */
@@ -84,4 +85,39 @@ async function selectSegments(segments: readonly Segment[], pacer: Pacer): Promi
 export function missingCommitted({ commit, lastIndex }: EffectiveWal): string | undefined {
   if (commit <= lastIndex) return undefined;
   return `the WAL is committed up to entry ${commit}, but ends at entry ${lastIndex}: entries are lost`;
+}
+
+export interface ExaminedWal {
+  wal: EffectiveWal;
+  /** Whether any record is damaged. */
+  isDamaged: boolean;
+  /** The reason why entries may be missing at the end. */
+  endLoss: string | undefined;
+}
+
+/** Bytes after the last record that must be readable to show that no record follows. */
+const END_PROBE_BYTES = 8192;
+
+/** Reads a WAL past any damage, and returns whether entries may be missing at its end. */
+export async function examineWal(files: readonly Segment[], pacer: Pacer): Promise<ExaminedWal> {
+  const sectors = files.map(() => new BadSectors());
+  const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
+  let isDamaged = false;
+  const sink = (finding: Finding): void => void (isDamaged ||= finding.severity !== 'note');
+  const wal = await scanWal(segments, sink, pacer, { readsPastTear: true });
+  // The entries are read again without their checksums, so a new read error must not yield zeros.
+  for (const file of sectors) file.isLenient = false;
+  return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!) };
+}
+
+/** etcd preallocates a segment, and trims it only when it begins the next one. */
+function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
+  const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
+  const last = wal.spans().at(-1);
+  if (wal.isEndDamaged || (last && !isCertainSpan(last))) return 'is damaged at its end';
+  // etcd writes the first records of a segment before it gives the file its name.
+  if (end.offset === 0) return 'has an empty last segment';
+  if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
+  if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
+  return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
 }

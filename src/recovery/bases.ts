@@ -1,9 +1,11 @@
 /** Lists the undamaged states to which a recovery can apply the WAL. A state is checked only when it is needed. */
+import { basename } from 'node:path';
 import { compareBytes } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
+import { parseReceivedName } from '../format/snap/file.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { isCertainSpan } from '../member/effective-wal.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
@@ -127,7 +129,7 @@ function once<T>(run: () => Promise<T>): () => Promise<T> {
 
 function kindOf({ live, member, digest, name }: InputDatabase, tree: StateTree): RecoveryBaseKind {
   if (tree !== live) return 'older meta page';
-  if (member && name.endsWith('.snap.db')) return 'received database';
+  if (member && parseReceivedName(basename(name)) !== undefined) return 'received database';
   return digest === 'good' ? 'backup' : 'database';
 }
 

@@ -15,14 +15,13 @@ import { affectedBy, CorruptError, type FindingSink, RefusedError, ToolError } f
 import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { withOlderMeta } from '../format/bolt/meta.ts';
-import { parseSnapName } from '../format/snap/file.ts';
+import { parseSnapName, receivedName } from '../format/snap/file.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import type { InputPaths } from '../member/paths.ts';
 import { assertContinues } from '../member/replay.ts';
 import { schemaOfBolt } from '../member/schema-reader.ts';
-import { receivedName } from '../member/start.ts';
 import { readUsableWal, type UsableWal } from '../member/wal-reading.ts';
 import {
   assertUnchanged,

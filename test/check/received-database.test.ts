@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { VerifyReport } from '../../src/check/report.ts';
-import { receivedName } from '../../src/member/start.ts';
+import { receivedName } from '../../src/format/snap/file.ts';
 import { Random } from '../support/mutate.ts';
 import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';

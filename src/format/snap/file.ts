@@ -21,6 +21,7 @@ export type SnapFile = Snapshot;
 /** Size limit. Files are typically about 10 KB, but old v2 user data can make them much larger. */
 const FILE_SIZE_MAX = 2 ** 30;
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/;
+const RECEIVED_NAME = /^([0-9a-f]{16})\.snap\.db$/;
 
 export function formatSnapName({ term, index }: SnapName): string {
   return `${hex16(term)}-${hex16(index)}.snap`;
@@ -33,6 +34,17 @@ export function parseSnapName(name: string): SnapName | undefined {
   const term = Number.parseInt(found[1]!, 16);
   const index = Number.parseInt(found[2]!, 16);
   return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { term, index } : undefined;
+}
+
+/** Returns the file name of the database that a leader sent with the raft snapshot at `index`. */
+export function receivedName(index: number): string {
+  return `${hex16(index)}.snap.db`;
+}
+
+/** Returns the index in the name of a received database. Returns undefined for any other name. */
+export function parseReceivedName(name: string): number | undefined {
+  const index = RECEIVED_NAME.exec(name)?.[1];
+  return index === undefined ? undefined : Number.parseInt(index, 16);
 }
 
 function hex16(value: number): string {

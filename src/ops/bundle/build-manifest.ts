@@ -5,7 +5,6 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { onDispose } from '../../bytes/closing.ts';
-import { listNames } from '../../bytes/disk/directory.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -15,7 +14,6 @@ import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
-import { parseSnapName } from '../../format/snap/file.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -30,7 +28,12 @@ import {
 } from '../../input/manifest.ts';
 import { existsLocally } from '../../input/operand.ts';
 import { unsupportedVersionOf } from '../../member/data-version.ts';
-import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
+import {
+  chooseMemberFiles,
+  type WalSummary,
+  summarizeWal,
+  listLaterSnaps,
+} from '../../member/needed-files.ts';
 import { type InputPaths, recognise } from '../../member/paths.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../state/base.ts';
@@ -143,12 +146,10 @@ async function chooseFiles(
   // An old segment may hold the only intact copy of a key.
   const chosen = acceptsDamage ? { ...needed, segments } : needed;
   const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
-  // A raft snapshot beyond the end of the WAL shows that writes are lost, and a received database can hold them.
-  const later = listNames(snapDir).filter((name) => {
-    const receivedIndex = parseInt(/^([0-9a-f]{16})\.snap\.db$/.exec(name)?.[1] ?? '0', 16);
-    const isNewer = receivedIndex > (acceptsDamage ? 0 : (consistentIndex ?? 0));
-    return isNewer || (parseSnapName(name)?.index ?? 0) > (acceptsDamage ? 0 : (all.range?.lastIndex ?? 0));
-  });
+  const later = listLaterSnaps(
+    snapDir,
+    acceptsDamage ? {} : { consistentIndex, lastIndex: all.range?.lastIndex },
+  );
   const files = [
     ...(existsSync(database) ? [first] : []),
     ...[...new Set([...chosen.snaps, ...later])]

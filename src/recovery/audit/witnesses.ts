@@ -5,19 +5,15 @@ import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { ascending, compareBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { CorruptError, type Finding, ignoreDamage, ToolError } from '../../errors.ts';
+import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
-import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
-import type { Segment } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { listMemberFiles } from '../../input/member-files.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { isCertainSpan } from '../../member/effective-wal.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
-import { scanWal } from '../../member/wal-reading.ts';
+import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
 import { endsBeforeCompaction, hasStaleRoot, scanLastPosition } from '../../state/last-position.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
@@ -32,14 +28,9 @@ export interface MemberWitness {
   wal?: WalWitness;
 }
 
-export interface WalWitness {
+export interface WalWitness extends ExaminedWal {
   name: string;
-  wal: EffectiveWal;
   member: MemberWitness | undefined;
-  /** Whether any record is damaged. */
-  isDamaged: boolean;
-  /** The reason why entries may be missing at the end. */
-  endLoss: string | undefined;
 }
 
 export interface DatabaseWitness {
@@ -64,9 +55,6 @@ export interface DatabaseWitness {
   revision: number;
   index: number;
 }
-
-/** Bytes after the last record that must be readable to show that no record follows. */
-const END_PROBE_BYTES = 8192;
 
 export class Witnesses implements Disposable {
   readonly members: MemberWitness[] = [];
@@ -114,33 +102,6 @@ export class Witnesses implements Disposable {
       });
     }
   }
-}
-
-/** Reads a WAL past any damage, and returns whether entries may be missing at its end. */
-export async function examineWal(
-  files: readonly Segment[],
-  pacer: Pacer,
-): Promise<Pick<WalWitness, 'wal' | 'isDamaged' | 'endLoss'>> {
-  const sectors = files.map(() => new BadSectors());
-  const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
-  let isDamaged = false;
-  const sink = (finding: Finding): void => void (isDamaged ||= countsAsDamage(finding));
-  const wal = await scanWal(segments, sink, pacer, { readsPastTear: true });
-  // The entries are read again without their checksums, so a new read error must not yield zeros.
-  for (const file of sectors) file.isLenient = false;
-  return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!) };
-}
-
-/** etcd preallocates a segment, and trims it only when it begins the next one. */
-function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
-  const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
-  const last = wal.spans().at(-1);
-  if (wal.isEndDamaged || (last && !isCertainSpan(last))) return 'is damaged at its end';
-  // etcd writes the first records of a segment before it gives the file its name.
-  if (end.offset === 0) return 'has an empty last segment';
-  if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
-  if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
-  return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
 }
 
 async function examineDatabase(

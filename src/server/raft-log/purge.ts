@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { ToolError } from '../../errors.ts';
-import { parseSnapName } from '../../format/snap/file.ts';
+import { parseSnapName, parseReceivedName } from '../../format/snap/file.ts';
 import { oldSegments } from '../../format/wal/name.ts';
 import type { ServerLog } from '../log.ts';
 
@@ -27,8 +27,6 @@ export interface Purged {
   snapshots: string[];
   segments: string[];
 }
-
-const RECEIVED = /^([0-9a-f]{16})\.snap\.db$/;
 
 /** Removes old files. A file that cannot be removed is logged and kept. */
 export function purgeLog({ disk, walDir, snapDir, log, ...limits }: PurgeJob): Purged {
@@ -60,10 +58,7 @@ export function oldSnapshots(
   names: readonly string[],
   { snapshotsMax, released }: { snapshotsMax: number; released: number },
 ): string[] {
-  const received = names.filter((name) => {
-    const index = RECEIVED.exec(name)?.[1];
-    return index !== undefined && Number.parseInt(index, 16) < released;
-  });
+  const received = names.filter((name) => (parseReceivedName(name) ?? Infinity) < released);
   if (snapshotsMax === 0) return received;
   const snapshots = names.filter((name) => parseSnapName(name)).sort();
   return [...snapshots.slice(0, Math.max(0, snapshots.length - snapshotsMax)), ...received];

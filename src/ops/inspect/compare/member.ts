@@ -15,7 +15,7 @@ import { voterIdsOf } from '../../../member/membership.ts';
 import { readFinalCluster } from '../../../member/reader.ts';
 import { schemaOfBolt } from '../../../member/schema-reader.ts';
 import { readSnapDirectory } from '../../../member/snap-reader.ts';
-import { examineWal } from '../../../recovery/audit/witnesses.ts';
+import { examineWal } from '../../../member/wal-reading.ts';
 import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
