@@ -200,10 +200,7 @@ export const CODES = {
     'the database holds writes after its consistent index, which etcd would apply again',
   ],
   'agreement.no-entry': ['base', 'the database holds a revision that no entry of the complete WAL wrote'],
-  'agreement.state': [
-    'base',
-    'a live key, lease, user or role differs from the state that the complete WAL produces',
-  ],
+  'agreement.state': ['base', 'a live key, lease, user or role differs from the state that the WAL produces'],
   'agreement.origin': ['base', 'the database is a derived backup, which no WAL continues'],
   'agreement.entry': ['wal', 'etcd cannot apply an entry after the consistent index'],
   'agreement.cluster': ['base', 'the WAL and the database belong to different clusters'],

@@ -5,7 +5,8 @@
  * 2. `content`: the revisions above the last compaction match their entries.
  * 3. `rebuilt`: the rest of the state matches, if a small WAL holds all of it.
  * 4. `live-values`: the live values below the last compaction match their entries, at any size of the WAL.
- * 5. `remaining`: etcd can apply the entries after the consistent index.
+ * 5. `access`: the leases, users and roles match their last entries, in any part of a WAL.
+ * 6. `remaining`: etcd can apply the entries after the consistent index.
  */
 import type { Source } from '../bytes/disk/source.ts';
 import { CorruptError, type Finding, RefusedError, type ToolError } from '../errors.ts';
@@ -16,6 +17,7 @@ import { Overlay } from '../store/backend/overlay.ts';
 import { findNewestRevision } from '../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import { originOf, startsHistory } from '../store/schema/origin.ts';
+import { compareAccess } from './agreement/access.ts';
 import { alignmentInputOf, compareContent, type Coverage } from './agreement/content.ts';
 import { compareLiveValues } from './agreement/live-values.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
@@ -58,6 +60,8 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   const hasComparedAllKeys = reportedKeys.size === 0 && (await compareRebuilt({ ...subject, sink }));
   const comparedAbove = input.revision - coverage.comparedCount;
   const uncoveredCount = await compareLiveValues({ ...subject, sink: sinkOfNewKeys }, input, comparedAbove);
+  // A finding without a key has shown that the database and the WAL differ, and this step would only repeat it.
+  if (!reportedKeys.has(undefined)) await compareAccess(subject);
   await checkRemaining(subject);
   return { ...coverage, hasComparedAllKeys, uncoveredCount };
 }

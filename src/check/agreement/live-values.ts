@@ -10,7 +10,7 @@
  * - The WAL has a put that differs from the value as only damage does.
  *
  * A stale page brings back an old record. That shows if the last write of its key is a deletion, or an update whose guard
- * the record satisfies.
+ * the record satisfies, or if an entry has revoked its lease.
  *
  * Memory is 32 bytes per key, and does not depend on the WAL.
  */
@@ -67,6 +67,8 @@ const WRITTEN = 16;
 const OBSOLETE = 32;
 /** A put differs from the value as only damage does. It may have failed, so another put can still confirm the value. */
 const ALTERED = 64;
+/** The lease of the record does not exist. */
+const ORPHANED = 128;
 
 /**
  * Number of guarded updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
@@ -112,6 +114,8 @@ class LiveValues {
   #updates: number[] = [];
   /** The deletions of ranges that have been passed, and cannot have failed. */
   readonly #rangeDeletions: Array<{ range: ScanRange; index: number }> = [];
+  /** The missing leases of the records, each with the index of an entry that revokes it, or 0. */
+  readonly #missingLeases = new Map<bigint, number>();
   #applier: Applier | undefined;
 
   constructor(subject: Subject, input: AlignmentInput) {
@@ -124,12 +128,17 @@ class LiveValues {
   async load(revisionMax: number): Promise<void> {
     const { rows, pacer } = this.#subject;
     const keys = this.#keys;
-    await eachRecord(rows, { pacer }, ({ main, sub, keyStart, keyEnd, isTombstone, isEmpty }, { value }) => {
+    await eachRecord(rows, { pacer }, (record, { value }) => {
+      const { main, sub, keyStart, keyEnd, isTombstone, isEmpty } = record;
       const isPending = main <= revisionMax && !isTombstone;
       if (isEmpty || !keys.find(value, keyStart, keyEnd, isPending)) return;
       keys.words[keys.at + FLAGS] = isPending ? PENDING : 0;
       keys.words[keys.at + SUB] = sub;
       keys.floats[(keys.at >>> 1) + MAIN] = main;
+      const lease = isPending && record.hasLease ? changeOf(record, value).lease : 0n;
+      if (lease === 0n || rows.get('lease', leaseKey(lease))) return;
+      this.#set(ORPHANED);
+      this.#missingLeases.set(lease, 0);
     });
   }
 
@@ -137,6 +146,8 @@ class LiveValues {
   compare(request: InternalRaftRequest | undefined, index: number): void {
     const op = writeOf(request);
     if (!op) return;
+    const revoked = request!.leaseRevoke?.id;
+    if (revoked !== undefined && this.#missingLeases.has(revoked)) this.#missingLeases.set(revoked, index);
     this.#markObsolete(request!, op, index);
     for (const { requestPut: put } of flatten(op).reverse()) {
       if (!put || !this.#keys.find(put.key, 0, put.key.length, false)) continue;
@@ -233,6 +244,11 @@ class LiveValues {
     let count = 0;
     this.#keys.forEach(() => {
       this.#markDeletedInRange();
+      const revokedAt = this.#has(ORPHANED) ? this.#missingLeases.get(this.#change().lease) : 0;
+      if (revokedAt) {
+        this.#setObsolete(revokedAt);
+        return this.#reportValue(revokedAt);
+      }
       if (!this.#has(PENDING) || this.#has(CONFIRMED)) return;
       count++;
       const revision = this.#revision;

@@ -19,10 +19,10 @@ import { TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { isEdited } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { auditAccounts, auditLeases } from './accounts.ts';
 import type { AuditCase, RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEnd } from './end.ts';
+import { auditLeaseTtls } from './lease-ttls.ts';
 import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
 import { ACCOUNT_BUCKETS, type PlacedState, placeState } from '../../state/comparison.ts';
@@ -97,9 +97,8 @@ async function auditClaim(
   const isExact = source !== undefined && audit.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await auditDatabases(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
-  if (source) await auditAccounts(audit, source);
   if (source?.witness && !source.witness.isSealed && !isRolledBack(source, audit)) {
-    await auditLeases(audit, source);
+    await auditLeaseTtls(audit, source);
     await auditSecondSource(audit, source);
   }
   if (source && confirmedRevision < source.revision) auditAlarms(audit, source);

@@ -4,8 +4,7 @@ import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts'
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
-import { changeOf } from '../../check/agreement/revisions.ts';
-import { damageBetween, fitsRecord, flatten, REVOCATION, v3RequestOf } from '../../check/agreement/writes.ts';
+import { damageBetween, fitsRecord, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
 import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
@@ -13,7 +12,6 @@ import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
-import { leaseKey } from '../../store/apply/leases.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
@@ -49,7 +47,6 @@ export async function auditValues(
   };
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
   const unmatched: UnmatchedRecord[] = [];
-  const orphans: Array<{ key: string; lease: bigint }> = [];
   let count = 0;
   await eachRecord(
     source.rows,
@@ -58,9 +55,6 @@ export async function auditValues(
       if (record.isEmpty || record.isTombstone) return;
       const key = value.subarray(record.keyStart, record.keyEnd);
       if (live.heads({ key, end: undefined })[0]?.modRevision !== record.main) return;
-      const { lease } = changeOf(record, value);
-      if (lease !== 0n && !result.rows.get('lease', leaseKey(lease)))
-        orphans.push({ key: latin1(key), lease });
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;
@@ -70,9 +64,7 @@ export async function auditValues(
     },
     range,
   );
-  // A revocation deletes the keys of its lease, so such a key comes from a stale page.
-  const revoked = orphans.length > 0 ? findRevokedLeases(audit, source.index) : undefined;
-  const refuted = new Set(orphans.filter(({ lease }) => revoked!.has(lease)).map(({ key }) => key));
+  const refuted = new Set<string>();
   for (const span of unmatched.length > 0 ? spans : [])
     for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);
   if (refuted.size > 0)
@@ -90,14 +82,6 @@ export async function auditValues(
       message: `a value may be wrong: ${witness.name} is damaged (${witness.damage}), and nothing confirms ${plural(count, 'value')}`,
     });
   return count;
-}
-
-function findRevokedLeases({ ownWals }: AuditCase, upTo: number): Set<bigint> {
-  const ids = new Set<bigint>();
-  for (const { wal } of ownWals)
-    for (const entry of wal.entries({ after: 0, upTo }))
-      if (writeIn(entry) === REVOCATION) ids.add(v3RequestOf(entry)!.leaseRevoke!.id);
-  return ids;
 }
 
 /** A live record that no put matches, although one has its key and size, or its value. */

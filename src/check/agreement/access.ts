@@ -1,0 +1,179 @@
+/**
+ * Compares the leases, users and roles with the entries that changed them last, in any part of a WAL.
+ *
+ * Each such request is idempotent: whether it succeeds or finds its work done, the same fact holds afterwards. The
+ * database must show that fact, unless a later entry changes it, or the request may have been refused.
+ *
+ * Memory grows with the users, roles and live leases, and not with the WAL.
+ */
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Permission } from '../../format/proto/authpb.ts';
+import { ALARM_ACTION, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
+import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';
+import { isPermissible, ROOT, Users } from '../../store/apply/users.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import type { Subject } from './subject.ts';
+import { damageBetween, v3RequestOf } from './writes.ts';
+
+/** The outcome of a request that is not refused. */
+interface Effect {
+  /** Name of the changed item in messages. It also identifies the item. */
+  item: string;
+  /** Whether the database shows the outcome, or explains why the request failed. */
+  isShown: boolean;
+  /** The items that decide whether the request fails. */
+  needs?: string[];
+  /** Who may make the request while authentication is enabled. Defaults to `admin`. */
+  permits?: 'anyone' | 'admin' | 'current admin' | 'no one';
+}
+
+/** The entries between two requests that enable or disable authentication. */
+interface Period {
+  isAuthOff: boolean;
+}
+
+/** An effect that the database lacks. */
+interface Suspect extends Effect {
+  index: number;
+  header: InternalRaftRequest['header'];
+  period: Period;
+}
+
+const ALARMS = 'the alarms';
+const VERSION = 'the cluster version';
+const AUTHENTICATION = 'authentication';
+const userItem = (name: string): string => `user ${JSON.stringify(name)}`;
+const roleItem = (name: string): string => `role ${JSON.stringify(name)}`;
+const grantItem = (user: string, role: string): string => `${roleItem(role)} of ${userItem(user)}`;
+const leaseItem = (id: bigint): string => `lease ${formatId(BigInt.asUintN(64, id))}`;
+const adminItems = (name: string): string[] => [userItem(name), grantItem(name, ROOT), roleItem(ROOT)];
+
+/** Reports each lease, user and role that contradicts its last entry. Throws `CorruptError` if a row does not decode. */
+export async function compareAccess({ file, rows, schema, wal, sink, pacer }: Subject): Promise<void> {
+  const { consistentIndex = 0, isAuthEnabled, alarms, authRevision = 0 } = schema;
+  const users = new Users(new Overlay(rows));
+  const suspects = new Map<string, Suspect>();
+  const { events, lastAccessEntry } = wal.cluster;
+  const changedAt = new Map([
+    [ALARMS, alarms.length > 0 ? Infinity : 0],
+    [VERSION, events.findLast(({ kind }) => kind === 'version')?.index ?? 0],
+  ]);
+  let period: Period = { isAuthOff: wal.whyIncomplete === undefined && wal.lastForcedIndex === 0 };
+  // etcd 3.4 can have applied entries beyond its consistent index.
+  const upTo = schemaTraitsOf(schema).keepsBucketsCurrent ? consistentIndex : wal.lastIndex;
+  for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: Math.min(upTo, lastAccessEntry) })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const { index } = entry;
+    const request = v3RequestOf(entry);
+    if (!request) continue;
+    const { header, alarm, authEnable, authDisable, leaseGrant, leaseRevoke } = request;
+    if (alarm && alarm.action !== ALARM_ACTION.get && alarms.length === 0) changedAt.set(ALARMS, index);
+    if (!header?.username && hasSetPassword(request, users)) period.isAuthOff = true;
+    for (const effect of effectsOf(request, users, rows)) {
+      if (!leaseGrant && !leaseRevoke) changedAt.set(effect.item, index);
+      if (effect.isShown || index > consistentIndex) suspects.delete(effect.item);
+      else suspects.set(effect.item, { ...effect, index, header, period });
+    }
+    if (authEnable) period = { isAuthOff: false };
+    if (authDisable) period = { isAuthOff: period.isAuthOff || header?.username === ROOT };
+  }
+  period.isAuthOff ||= !isAuthEnabled && (changedAt.get(AUTHENTICATION) ?? 0) <= consistentIndex;
+
+  for (const { item, index, header, period: then, needs = [], permits = 'admin' } of suspects.values()) {
+    const isUnchanged = (name: string): boolean => (changedAt.get(name) ?? 0) <= index;
+    const { username = '', authRevision: seenRevision = 0 } = header ?? {};
+    const isAdmin =
+      username === ROOT ||
+      (users.rightsOf(username)?.isRoot === true && adminItems(username).every(isUnchanged));
+    const isPermitted = {
+      anyone: true,
+      admin: isAdmin,
+      'current admin': isAdmin && seenRevision >= authRevision,
+      'no one': false,
+    }[permits];
+    if (!needs.every(isUnchanged) || !(then.isAuthOff || isPermitted)) continue;
+    const message = `the state of ${item} contradicts entry ${index} of the WAL`;
+    sink({ code: 'agreement.state', severity: 'lossy', where: { file }, message });
+  }
+}
+
+/** Returns whether the database has the salted hash of the request, which proves that it was not refused. */
+function hasSetPassword({ authUserAdd, authUserChangePassword }: InternalRaftRequest, users: Users): boolean {
+  const { name = '', hashedPassword = '' } = authUserAdd ?? authUserChangePassword ?? {};
+  const stored = hashedPassword === '' ? undefined : users.user(name)?.password;
+  return stored !== undefined && compareBytes(stored, Buffer.from(hashedPassword, 'base64')) === 0;
+}
+
+function effectsOf(request: InternalRaftRequest, users: Users, rows: BackendView): Effect[] {
+  const { leaseGrant: grant, leaseRevoke: revoke, authEnable, authDisable } = request;
+  const hasLease = (id: bigint): boolean => rows.get('lease', leaseKey(id)) !== undefined;
+  if (grant && grant.id !== 0n && grant.ttl <= TTL_MAX)
+    return [{ item: leaseItem(grant.id), isShown: hasLease(grant.id), needs: [ALARMS], permits: 'anyone' }];
+  // A revocation is checked like a write to the keys of the lease, which fails with an old auth revision.
+  if (revoke)
+    return [
+      {
+        item: leaseItem(revoke.id),
+        isShown: !hasLease(revoke.id),
+        needs: [ALARMS],
+        permits: 'current admin',
+      },
+    ];
+  if (authDisable) return [{ item: AUTHENTICATION, isShown: !users.isEnabled }];
+  if (!authEnable) return [...userEffectsOf(request, users), ...roleEffectsOf(request, users)];
+  const isShown = users.isEnabled || !users.user(ROOT)?.roles.includes(ROOT);
+  return [{ item: AUTHENTICATION, isShown, needs: adminItems(ROOT), permits: 'anyone' }];
+}
+
+function userEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
+  const { authUserAdd: add, authUserDelete: remove, authUserChangePassword: change } = request;
+  const { authUserGrantRole: grant, authUserRevokeRole: revoke } = request;
+  const name = (add ?? remove ?? change ?? revoke)?.name ?? grant?.user;
+  if (!name) return [];
+  const user = users.user(name);
+  const item = userItem(name);
+  if (remove) return [{ item, isShown: !user, permits: name === ROOT ? 'no one' : 'admin' }];
+  if (grant) {
+    const { role } = grant;
+    const isShown = !user || user.roles.includes(role) || (role !== ROOT && !users.role(role));
+    return [{ item: grantItem(name, role), isShown, needs: [item, roleItem(role)] }];
+  }
+  if (revoke) {
+    const { role } = revoke;
+    const permits = name === ROOT && role === ROOT ? 'no one' : 'admin';
+    return [{ item: grantItem(name, role), isShown: !user?.roles.includes(role), permits }];
+  }
+  // The addition of an existing user keeps the password, so only a hash that is almost equal shows damage.
+  const isAltered =
+    user && damageBetween(Buffer.from((add ?? change)!.hashedPassword, 'base64'), user.password);
+  const password: Effect = { item: `the password of ${item}`, isShown: !isAltered, permits: 'anyone' };
+  if (add) return [{ item, isShown: user !== undefined }, password];
+  const canFail = !user || user.options?.noPassword || change!.hashedPassword === '';
+  if (isAltered || canFail || hasSetPassword(request, users)) return [password];
+  // During an upgrade, a member of etcd 3.4 ignores the hash in the entry of a later version.
+  return [{ item: password.item, isShown: false, needs: [item, VERSION] }];
+}
+
+function roleEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
+  const { authRoleAdd: add, authRoleDelete: remove } = request;
+  const { authRoleGrantPermission: grant, authRoleRevokePermission: revoke } = request;
+  const name = (add ?? grant)?.name ?? (remove ?? revoke)?.role;
+  if (!name) return [];
+  const role = users.role(name);
+  const item = roleItem(name);
+  if (add) return [{ item, isShown: role !== undefined }];
+  if (remove) return [{ item, isShown: !role, permits: name === ROOT ? 'no one' : 'admin' }];
+  const range = revoke ?? grant!.perm;
+  if (!range) return [];
+  const textOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string =>
+    JSON.stringify([key, rangeEnd].map((bytes) => latin1(bytes)));
+  const stored = role?.keyPermission.filter((one) => textOf(one) === textOf(range)) ?? [];
+  const permission = `the permission ${textOf(range)} of ${item}`;
+  if (revoke) return [{ item: permission, isShown: stored.length === 0 }];
+  const perm = grant!.perm!;
+  const isShown = !role || !isPermissible(perm) || stored.some(({ permType }) => permType === perm.permType);
+  return [{ item: permission, isShown, needs: [item] }];
+}

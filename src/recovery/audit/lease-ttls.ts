@@ -1,0 +1,35 @@
+/** Compares the TTLs of the source's leases with their grants. `verify` cannot, because a grant of a used id fails. */
+import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
+import type { AuditCase } from './case.ts';
+import type { ProvenSource } from './source.ts';
+
+/** Longest TTL to which etcd raises a short one, in seconds: one and a half of its longest election timeout. */
+const RAISED_TTL_MAX = 75n;
+
+/** Records a loss for a lease whose TTL differs in one bit from that of a grant, and that no other grant explains. */
+export async function auditLeaseTtls(
+  { ownWals, losses, pacer }: AuditCase,
+  source: ProvenSource,
+): Promise<void> {
+  const { rows, index, witness } = source;
+  const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
+  if (!wal || !witness) return;
+  const [altered, confirmed] = [new Set<bigint>(), new Set<bigint>()];
+  for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const grant = v3RequestOf(entry)?.leaseGrant;
+    const row = grant && rows.get('lease', leaseKey(grant.id));
+    if (!row) continue;
+    const ttl = BigInt(leaseMessage.decode(row).ttl);
+    const bits = ttl ^ grant.ttl;
+    if (bits === 0n || (grant.ttl < ttl && ttl <= RAISED_TTL_MAX)) confirmed.add(grant.id);
+    else if ((bits & (bits - 1n)) === 0n && entry.index <= index) altered.add(grant.id);
+  }
+  if ([...altered].some((id) => !confirmed.has(id)))
+    losses.push({
+      kind: 'bucket',
+      message: `a lease of ${witness.name} has another TTL than its grant in the WAL`,
+    });
+}
