@@ -11,6 +11,7 @@ import { type BackupList, listBackups } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
+import { listMemberFiles } from '../input/member-files.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
@@ -58,7 +59,7 @@ export async function recover(
   const lists = paths.map(backupsIn);
   for (const path of new Set(lists.flatMap((list) => list.paths))) {
     try {
-      inputs.push(await openDamagedInput(path, { walDir: options.walDir }, context));
+      inputs.push(await openWithFiles(path, options, context));
     } catch (error) {
       const isListed = error instanceof ToolError && error.code === 'io.not-found' && !paths.includes(path);
       if (!isListed && !isUnreadable(error)) throw error;
@@ -78,6 +79,22 @@ export async function recover(
   );
 }
 
+/** Throws if the input does not exist, or is a directory without a file of etcd. */
+async function openWithFiles(
+  path: string,
+  { walDir }: RecoverOptions,
+  context: Context,
+): Promise<OpenedInput> {
+  const input = await openDamagedInput(path, { walDir }, context);
+  try {
+    listMemberFiles(input);
+    return input;
+  } catch (error) {
+    using failed = input;
+    throw failed.withDisplayPaths(error);
+  }
+}
+
 /** Returns the files in a folder of backups, and any other path as it is. */
 function backupsIn(path: string): BackupList {
   const list = listBackups(path);
@@ -86,6 +103,7 @@ function backupsIn(path: string): BackupList {
 
 /** Returns whether the content of an input is the problem, and not its path or the machine. */
 function isUnreadable(error: unknown): error is ToolError {
+  if (error instanceof ToolError && error.code === 'kind.unknown') return !(error instanceof UsageError);
   return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
 

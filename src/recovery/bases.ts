@@ -252,20 +252,22 @@ async function compareRecords(
 
 /** Returns whether the WAL's member was restored and has lost its database, and this backup is from before that. */
 async function isRestoreSource(
-  { member }: InputDatabase,
+  { member, origin }: InputDatabase,
   { source, schema, revision }: StateTree,
   { databases, wals, wal, pacer }: ReadableInputs,
 ): Promise<boolean> {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
   const restored = wals.find((one) => one.wal.isRestored && one.wal.firstIndex === 1)?.wal;
   if (member || !restored || databases.some((one) => one.member && one.live)) return false;
-  if (isForeignWal({ schema, wal: restored }) || wal.contradicts(point)) return true;
-  if (point.index > wal.lastIndex) {
-    // A backup that holds writes of the WAL is later than the restore.
+  // A backup that holds writes of the WAL is later than the restore.
+  const isLater = async (): Promise<boolean> => {
     const entries = restored.entries({ after: 0, upTo: Infinity });
     const anchors = await findAnchors(new BoltView(source), entries, pacer).catch(ignoreDamage);
-    return (anchors?.length ?? 0) < ANCHORS_MIN;
-  }
+    return (anchors?.length ?? 0) >= ANCHORS_MIN;
+  };
+  if (origin?.isLossy && (await isLater())) return false;
+  if (isForeignWal({ schema, wal: restored }) || wal.contradicts(point)) return true;
+  if (point.index > wal.lastIndex) return !(await isLater());
   // The restored cluster may have reached the same index in the same term.
   const lastWrites = lastWritesOf(new BoltView(source), revision);
   return lastWrites.length > 0 && !wals.some((one) => leadsTo(one.wal, lastWrites, point));

@@ -67,6 +67,12 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
     const message = `any key may be wrong or missing: only its SHA-256 shows that ${altered.name} has changed`;
     losses.push({ kind: 'values', message });
   }
+  for (const { name, damage } of salvaged ? databases : [])
+    if (name === base.path && damage?.code === 'agreement.state' && damage.where?.key === undefined)
+      losses.push({
+        kind: 'bucket',
+        message: `a lease, user or role may be old or missing: ${damage.message}`,
+      });
   const damage = databases.flatMap(({ name, damage, live }) =>
     damage || !live
       ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`

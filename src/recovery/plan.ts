@@ -3,6 +3,7 @@
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
 import type { Pacer } from '../bytes/work/pacer.ts';
+import { OTHER_WRITES, v3RequestOf } from '../check/agreement/writes.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
@@ -122,7 +123,8 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
   const planning = await startPlanning(inputs, options, pacer);
   const { until, keepsTail, targetVersion } = options;
   const { goal, message, searched } = await findGoal(until, planning);
-  const attempt = until ? await bestAttempt(goal, planning) : await furthestAttempt(planning);
+  const reached = until ? await bestAttempt(goal, planning) : await furthestAttempt(planning);
+  const attempt = until && 'deletedKey' in until ? await untilNextRevision(reached, planning) : reached;
   const { base, replay, rows, revision, isAtGoal, point } = attempt;
   const report = await reportLosses(attempt, planning);
   const claimOf = (one: Attempt): Pick<RecoveryClaim, 'rows' | 'source'> => ({
@@ -143,6 +145,20 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
       until && !isAtGoal ? ('index' in until ? `entry ${point?.index}` : `revision ${revision}`) : undefined,
     claim: { ...claimOf(attempt), searched: searched && claimOf(searched), until, keepsTail, targetVersion },
   };
+}
+
+/** Adds the changes of leases, users and roles that precede the next revision. */
+async function untilNextRevision(attempt: Attempt, planning: Planning): Promise<Attempt> {
+  const { base, revision, point, isAtGoal } = attempt;
+  if (!point || !isAtGoal || !sourceOf(attempt)) return attempt;
+  const next = (await replayTo(base, { ...planning, goal: { ...EVERYTHING, revision: revision + 1 } }))!;
+  let { index } = point;
+  for (const entry of planning.wal.entriesIn(index, next.isAtGoal ? next.point!.index - 1 : index)) {
+    const request = v3RequestOf(entry);
+    if (request?.leaseRevoke || OTHER_WRITES.some((name) => request?.[name])) index = entry.index;
+  }
+  if (index === point.index) return attempt;
+  return (await replayTo(base, { ...planning, goal: { ...EVERYTHING, index } }))!;
 }
 
 function sourceOf({ base, behindGap }: Attempt): RecoveryClaim['source'] {
@@ -319,6 +335,10 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
     if (best && !isLater && !(isDetached(best, wal) && wal.continues(candidate.point))) continue;
     if (goal.revision < candidate.compactRevision) continue;
     const base = await candidate.open();
+    if (base && best?.point && !isLater && job.keepsTail && wal.isOverwrittenBy(best.point)) {
+      const committed = await replayTo(base, { ...job, keepsTail: false });
+      if (!isFurther(committed!, best)) continue;
+    }
     const attempt = base && (await replayTo(base, job));
     if (attempt?.isAtGoal) return attempt;
     if (attempt && (!best || isFurther(attempt, best))) best = attempt;

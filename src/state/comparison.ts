@@ -45,6 +45,11 @@ export function placeState(rows: BackendView, name: string): PlacedState {
   return { rows, schema, revision, compactRevision, index: schema.consistentIndex ?? 0, term: schema.term };
 }
 
+/** Returns the number of changes of users and roles by which `a` is ahead of `b`. Each one raises the auth revision. */
+export function authLeadOf(a: PlacedState, b: PlacedState): number {
+  return (a.schema.authRevision ?? 1) - (b.schema.authRevision ?? 1);
+}
+
 /** Returns the name of the first row in which the views differ. */
 export async function findDifferentRow(
   a: BackendView,

@@ -58,6 +58,7 @@ export const UNCERTAINTIES = {
   rebuilt: 'rebuilt from the WAL, so the version and the create revision may differ',
   'zero-sector': 'the value includes a zeroed or stale sector and may be damaged',
   conflict: 'the inputs disagree about this record',
+  'other-history': 'changed since an older input, which may be from after a restore',
   history: 'the record contradicts the history of the key and may be damaged',
   replayed: 'written to an incomplete state, so the outcome or the revision may differ',
   'not-applied': 'named by a WAL entry that was not applied',

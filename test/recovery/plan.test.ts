@@ -1,6 +1,6 @@
 /** Inputs on which `recover` has once claimed too much, or has left data behind. */
 import assert from 'node:assert/strict';
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
@@ -385,5 +385,41 @@ test('reports a role that the WAL has deleted', async (t) => {
   const member = await memberWith(t, ...puts(3), { authRoleAdd: { name: 'fired' } });
   member.misapply({ authRoleDelete: { role: 'fired' } });
   const { losses } = await run(t, [await member.directory({ firstIndex: 4 })]);
-  assert.match(losses[0]!.message, /lacks the change of a user or role in entry 7/);
+  assert.match(losses[0]!.message, /role "fired" contradicts entry 7/);
+});
+
+test('includes the role that was added just before a deletion', async (t) => {
+  const member = await memberWith(t, put('k'), { authRoleAdd: { name: 'r' } }, remove('k'));
+  const { verdict, replay } = await recover(
+    [await member.directory()],
+    { until: { deletedKey: 'k' } },
+    plainContext(),
+  );
+  assert.deepEqual([verdict, replay?.to], ['COMPLETE', member.lastIndex - 1]);
+});
+
+test('sets aside a wiped directory and a dangling link', async (t) => {
+  const dataDir = await (await memberWith(t, put('k'))).directory();
+  const [wiped, backups] = [scratch(t), scratch(t)];
+  symlinkSync('nowhere', join(backups, 'latest.db'));
+  for (const bad of [wiped, backups]) {
+    const { verdict, limits } = await recover([dataDir, bad], {}, plainContext());
+    assert.equal(verdict, 'CONSISTENT');
+    assert.match(limits.join(), /is unreadable/);
+  }
+  await assert.rejects(recover([wiped], {}, plainContext()), { code: 'kind.unknown' });
+});
+
+test('prefers a backup of a later term to the tail that it has replaced', async (t) => {
+  const [leader, other] = [await memberWith(t, ...puts(3)), await memberWith(t, ...puts(3))];
+  const context = encodeMember({ ...MEMBER, id: 7n, peerUrls: ['http://10.0.0.7:2380'] });
+  for (const member of [leader, other])
+    member.applier.apply(member.append(confChange.encode({ nodeId: 7n, context }), ENTRY_TYPE.confChange));
+  const [database, commit] = [await leader.commit(), leader.lastIndex];
+  leader.apply(put('ghost1'), put('ghost2'));
+  other.term++;
+  other.apply({ authRoleList: {} }, { authRoleList: {} }, put('real'));
+  const inputs = [await leader.directory({ database, commit }), fileOf(t, await backupOf(other))];
+  const { verdict, values } = await run(t, inputs, { keepsTail: true });
+  assert.deepEqual([verdict, values.has('real'), values.has('ghost1')], ['CONSISTENT', true, false]);
 });

@@ -34,6 +34,8 @@ interface DirectoryOptions {
   /** First entry of the WAL. Above 1, the WAL looks purged and has a raft snapshot there. */
   firstIndex?: number;
   lastIndex?: number;
+  /** Last committed entry; all by default. */
+  commit?: number;
   /** Id of the cluster. The default differs for each member. */
   clusterId?: bigint;
   /** Entries that begin a new segment. */
@@ -159,7 +161,7 @@ export class SimulatedMember {
       writer.metadata({ nodeId: this.#id, clusterId: options.clusterId ?? this.#id + 1n });
       if (start === 1) writer.snapshot(snapshot);
       for (const entry of this.#entries.slice(start - 1, end)) writer.entry(entry);
-      writer.state({ term: this.term, vote: this.#id, commit: end });
+      writer.state({ term: this.term, vote: this.#id, commit: Math.min(end, options.commit ?? end) });
       if (start === snapshot.index) writer.snapshot(snapshot);
       writer.close();
       crc = writer.crc;

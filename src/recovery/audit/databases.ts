@@ -4,6 +4,7 @@ import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
+import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
@@ -24,6 +25,7 @@ import {
   findDisputedKeys,
   type PlacedState,
   placeState,
+  authLeadOf,
 } from '../../state/comparison.ts';
 import { scanPuts } from '../../state/last-position.ts';
 import type { Pair } from '../../store/backend/backend.ts';
@@ -121,7 +123,29 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
     // In one history, the result would have the later records of a database that is not ahead of it.
     const isForeign = relation ? relation === 'foreign' : later.length >= FOREIGN_RECORDS_MIN;
     for (const key of isMixed || isForeign ? different : later) keys.push({ key, doubt: 'conflict' });
+    if (!isMixed && !isForeign && isDoubtful && mayBeBranch(database, audit))
+      for (const key of different) keys.push({ key, doubt: 'other-history' });
   }
+}
+
+/**
+ * Returns whether an older database may be of a later history. No WAL leads through it to the result, and it is damaged, or
+ * is more revisions than entries behind the result.
+ */
+function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase): boolean {
+  const { source, revision, index, schema, damage } = database;
+  const { databases, wals } = witnesses;
+  const lastIndex = Math.max(
+    result.index,
+    ...databases.map((one) => one.index),
+    ...wals.map(({ wal }) => wal.lastIndex),
+  );
+  const fits = damage === undefined && result.revision - revision <= lastIndex - index;
+  if (fits || databases.every((other) => other.revision <= revision)) return false;
+  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  return !wals.some(
+    ({ wal }) => wal.lastIndex >= result.index && leadsTo(wal, lastWrites, { index, term: schema?.term }),
+  );
 }
 
 interface ComparedPut {
@@ -135,7 +159,7 @@ interface ComparedPut {
 
 /** Looks up the readable puts after a revision in the result. A put can be visited more than once. */
 async function comparePuts(
-  { source, metas, damage }: DatabaseWitness,
+  { source, metas, damage, isTreeIntact }: DatabaseWitness,
   { result, pacer }: AuditCase,
   after: number,
   onPut: (put: ComparedPut) => void,
@@ -152,7 +176,9 @@ async function comparePuts(
   if (metas) {
     const visit = (record: RecordView, row: Pair): boolean =>
       record.isTombstone || record.isEmpty || compare(row, record.main);
-    await eachRecord(new BoltView(source), { pacer }, visit).catch(ignoreDamage);
+    const older = isTreeIntact ? undefined : withOlderMeta(source, metas);
+    for (const file of older ? [source, older] : [source])
+      await eachRecord(new BoltView(file), { pacer }, visit).catch(ignoreDamage);
   }
   if (damage !== undefined)
     await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
@@ -246,8 +272,10 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   const difference = await findAccessDifference(state, audit);
   if (conflicts.size === 0 && difference === undefined) return true;
   if (await isRefutedByWal(database, state, audit)) return false;
+  const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
+  const kind = isReordered ? 'history' : 'bucket';
   if (difference !== undefined)
-    losses.push({ kind: 'bucket', message: `${database.name} has ${difference} than the result` });
+    losses.push({ kind, message: `${database.name} has ${difference} than the result` });
   if (conflicts.size > 0)
     losses.push({
       kind: 'history',
@@ -263,14 +291,16 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
 /** Returns how the leases, users or roles of a state contradict those of the result, if they do. */
 async function findAccessDifference(state: PlacedState, audit: AuditCase): Promise<string | undefined> {
   const { result, claim, ownWals, pacer } = audit;
-  // Every change of a user or a role raises the auth revision.
-  const lead = (state.schema.authRevision ?? 1) - (result.schema.authRevision ?? 1);
+  const lead = authLeadOf(state, result);
   if (lead === 0 && (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)))
     return 'other users or roles';
   if (claim.until) return undefined;
   if (hasOtherTtl(state, audit)) return 'a lease with another TTL';
-  if (state.revision !== result.revision) return undefined;
-  if (lead > 0) return 'later users or roles';
+  const isAtResult = state.revision === result.revision;
+  // etcd 3.4 can raise the auth revision of one member by applying an entry again.
+  if (lead > 0 && (isAtResult || (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer))))
+    return 'later users or roles';
+  if (!isAtResult) return undefined;
   // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
   const isOrdered =
     state.index < result.index || (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0);

@@ -12,6 +12,7 @@ import {
   findDifferentRow,
   type PlacedState,
   placeState,
+  authLeadOf,
 } from '../../state/comparison.ts';
 import { lastWritesOf, leadsTo, shareMember, writeIn } from '../../state/shared-history.ts';
 import { REVOCATION } from '../../check/agreement/writes.ts';
@@ -63,7 +64,7 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
   const derived = newest && (await deriveFrom(newest.state, audit, { after: 0 }));
   if (!derived) return;
   // A backup with a lower auth revision is older than the one that was restored.
-  const lead = (derived.schema.authRevision ?? 1) - (result.schema.authRevision ?? 1);
+  const lead = authLeadOf(derived, result);
   if (lead >= 0 && derived.revision === result.revision && newest.state.revision < result.revision)
     await compareDerived(derived, newest.name, audit);
   else if (lead === 0 && (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer)))

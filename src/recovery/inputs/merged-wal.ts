@@ -113,6 +113,11 @@ export class MergedWal {
     return holding.length > 0 && holding.every((span) => !agrees(span, point));
   }
 
+  /** Returns whether the state is of a later term than every entry, so that it replaces the uncommitted ones. */
+  isOverwrittenBy({ index, term = 0 }: AppliedPoint): boolean {
+    return this.#spans.every((span) => span.commit < index && span.termAt(span.lastIndex)! < term);
+  }
+
   #holding(index: number): InputSpan[] {
     return this.#spans.filter(({ firstIndex, lastIndex }) => firstIndex <= index && index <= lastIndex);
   }

@@ -221,7 +221,7 @@ function mustSucceed({ inputs, options }: Recovery): boolean {
   if (commit < last.index && !options.keepsTail) return false;
   return inputs.every((input) => {
     if (input.kind === 'edited' || input.lossyState || input.last.history !== last.history) return false;
-    const isOverwritten = directory !== undefined && input.last.index <= commit;
+    const isOverwritten = directory === undefined ? input.last.term < last.term : input.last.index <= commit;
     const isOldBackup =
       directory !== undefined && input.kind === 'backup' && !hasDamage(input.files[0]!, 'flipped', 'stale');
     return (lineage.has(input.last) || isOverwritten) && (isIntact(input) || isOldBackup);

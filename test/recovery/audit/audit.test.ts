@@ -245,9 +245,9 @@ describe('doubts a changed row that only another derivation covers', () => {
     const member = await branch(t, 'a', 3);
     member.apply({ authRoleAdd: { name: 'r' } }, put('last', 'of the backup'));
     const backup = await backupOf(t, member);
-    member.apply({ authRoleGrantPermission: permission }, ...writes('b', 3));
-    const content = (await member.commit()).toString('latin1').replaceAll('permitted', 'permittee');
-    return [await member.directory({ database: Buffer.from(content, 'latin1'), firstIndex }), backup];
+    member.misapply({ authRoleList: {} }, { authRoleGrantPermission: permission });
+    member.apply(...writes('b', 3));
+    return [await member.directory({ firstIndex }), backup];
   }
 
   test('from a backup', async (t) => {
@@ -259,6 +259,21 @@ describe('doubts a changed row that only another derivation covers', () => {
   });
 });
 
+test('takes an earlier base if a permission of the database contradicts the WAL', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const backup = await backupOf(t, member);
+  const perm = { key: Buffer.from('permitted') };
+  member.apply(
+    { authRoleAdd: { name: 'r' } },
+    { authRoleGrantPermission: { name: 'r', perm } },
+    ...writes('b', 3),
+  );
+  const content = (await member.commit()).toString('latin1').replaceAll('permitted', 'permittee');
+  const dataDir = await member.directory({ database: Buffer.from(content, 'latin1'), firstIndex: 5 });
+  const { verdict, base } = await plan(dataDir, backup);
+  assert.deepEqual([verdict, base.revision], ['COMPLETE', 14]);
+});
+
 describe('doubts a database that lacks the effect of', () => {
   const root = [
     { authUserAdd: { name: 'root', options: { noPassword: true } } },
@@ -268,9 +283,9 @@ describe('doubts a database that lacks the effect of', () => {
     'a revocation': [
       [{ leaseGrant: { id: 7n, ttl: 600n } }],
       { leaseRevoke: { id: 7n } },
-      /leases of .* contradict/,
+      /lease 7 contradicts/,
     ],
-    'auth enable': [root, { authEnable: {} }, /has authentication off/],
+    'auth enable': [root, { authEnable: {} }, /authentication contradicts/],
   };
   for (const [name, [before, lost, loss]] of Object.entries(cases)) {
     test(`${name}, beside a purged WAL`, async (t) => {
@@ -280,4 +295,11 @@ describe('doubts a database that lacks the effect of', () => {
       await assertDoubted(loss, await member.directory({ firstIndex: 5 }));
     });
   }
+});
+
+test('doubts a member whose users are later than those of a backup with a higher revision', async (t) => {
+  const [member, abandoned] = [await branch(t, 'a', 0), await branch(t, 'a', 9)];
+  member.apply({ authRoleAdd: { name: 'new' } });
+  const database = fileOf(t, await member.commit());
+  await assertDoubted(/has later users or roles/, database, await backupOf(t, abandoned));
 });
