@@ -27,6 +27,7 @@ import { flatten, v3RequestOf, writeOf } from './writes.ts';
 interface Trial {
   applier: Applier;
   memberIds: MemberIds;
+  ownId: bigint | undefined;
   rules: ReplayRules;
   /** Whether writes are applied too, which requires the key index. Otherwise they are only decoded. */
   appliesWrites: boolean;
@@ -40,7 +41,13 @@ export async function checkRemaining(subject: Subject, appliesWrites = false): P
   const keys = appliesWrites ? await MvccStore.open(backend, pacer) : new MvccStore(backend);
   const applier = new Applier(backend, keys, { hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST });
   const rules = REPLAY_RULES[dataVersionOf(schema, wal)];
-  const trial = { applier, memberIds: knownMemberIds(subject), rules, appliesWrites };
+  const trial = {
+    applier,
+    memberIds: knownMemberIds(subject),
+    ownId: wal.reader.metadata?.nodeId,
+    rules,
+    appliesWrites,
+  };
   for (const entry of entriesToApply(wal, applier)) {
     const problem = tryApply(entry, trial);
     if (problem === DEPENDS_ON_KEYS) return await checkRemaining(subject, true);
@@ -92,7 +99,7 @@ function faultOf(request: InternalRaftRequest, { memberIds, rules }: Trial): str
 function tryApply(entry: WalEntry, trial: Trial): string | typeof DEPENDS_ON_KEYS | undefined {
   const { applier, appliesWrites } = trial;
   try {
-    if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, applier);
+    if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, trial);
     const request = v3RequestOf(entry);
     const write = appliesWrites ? undefined : writeOf(request);
     if (write && mayNeedDeletedKey(write)) return DEPENDS_ON_KEYS;
@@ -117,7 +124,7 @@ function mayNeedDeletedKey(write: RequestOp): boolean {
  * Applies a membership change in memory, and returns the reason why etcd could not apply it, if there is one. Source:
  * `applyConfChange` in etcd v3.6 server/etcdserver/server.go; raft v3.6 confchange/confchange.go.
  */
-function tryChange(entry: WalEntry, applier: Applier): string | undefined {
+function tryChange(entry: WalEntry, { applier, ownId }: Trial): string | undefined {
   const { type, nodeId, context } = confChange.decode(entry.data, entry.at);
   const member = `member ${formatId(nodeId)}`;
   if (!Object.values<number>(CONF_CHANGE_TYPE).includes(type))
@@ -131,7 +138,8 @@ function tryChange(entry: WalEntry, applier: Applier): string | undefined {
   const { id, peerUrls, isPromote } = decodeMemberChange(context);
   if (rejection) return undefined;
   if (id !== nodeId) return `the change of ${member} holds the data of member ${formatId(id)}`;
-  if (isPromote) return undefined;
+  // A member does not connect to itself.
+  if (isPromote || id === ownId) return undefined;
   parseUrls(
     peerUrls,
     (why) => new CorruptError('apply.confchange', `${member} has an invalid peer URL: ${why}`),
