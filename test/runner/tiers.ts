@@ -19,6 +19,7 @@ export const FOLDER_AREAS = ['fuzz', 'crash', 'hostile', 'oracle', 'release'];
 export const GATE = [
   'bytes/hash/sha256',
   'check/agreement',
+  'check/agreement/access',
   'state/base',
   'check/verdict',
   'check/file-cause',

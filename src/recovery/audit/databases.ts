@@ -133,7 +133,7 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
  * is more revisions than entries behind the result.
  */
 function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase): boolean {
-  const { source, revision, index, schema, damage } = database;
+  const { source, metas, revision, index, schema, damage } = database;
   const { databases, wals } = witnesses;
   const lastIndex = Math.max(
     result.index,
@@ -142,7 +142,7 @@ function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase
   );
   const fits = damage === undefined && result.revision - revision <= lastIndex - index;
   if (fits || databases.every((other) => other.revision <= revision)) return false;
-  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  const lastWrites = metas ? lastWritesOf(new BoltView(source), revision) : [];
   return !wals.some(
     ({ wal }) => wal.lastIndex >= result.index && leadsTo(wal, lastWrites, { index, term: schema?.term }),
   );
