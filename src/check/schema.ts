@@ -61,15 +61,19 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   const older = unsupportedVersionOf(state, undefined);
   if (older !== undefined && !walk.incomplete.has('schema')) sink(olderVersionFinding(older, file));
   checkBuckets(walk, report);
-  checkMeta(walk, state, report);
-  checkMembership(state, report);
-  checkVoters(state, report);
-  checkVersions(state, report);
+  // These checks take a row that was not read for one that does not exist.
+  const isWhole = !walk.incomplete.has('schema');
+  if (isWhole) {
+    checkMeta(walk, state, report);
+    checkMembership(state, report);
+    checkVoters(state, report);
+    checkVersions(state, report);
+  }
   checkCluster(state, report);
-  checkAuth(walk, state, report);
+  if (isWhole) checkAuth(walk, state, report);
   checkMessages(walk, report);
   checkMarks(walk, report);
-  checkKeyLeases(walk, report);
+  if (isWhole) checkKeyLeases(walk, report);
   return state;
 }
 
@@ -144,7 +148,7 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
     // A server that is killed before it applies its first entry has written the version, but no term.
     if (!has('term') && has('consistent_index'))
       report('schema.meta', 'lossy', 'term is missing although the storage version is written', 'meta');
-  } else if (!schemaTraitsOf(state).storesTerm && !walk.incomplete.has('schema')) {
+  } else if (!schemaTraitsOf(state).storesTerm) {
     if (unsupportedVersionOf(state, undefined) === undefined)
       report('schema.version', 'note', 'probably written by etcd 3.4: no term is stored', 'meta');
   }

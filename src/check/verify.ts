@@ -29,6 +29,7 @@ import {
   walkDatabase,
 } from './database.ts';
 import { assertEtcdBuckets, hasDatabaseRemains } from './file-cause.ts';
+import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { checkSchema } from './schema.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
@@ -248,7 +249,10 @@ class Pass {
     for (const layer of walk.incomplete) this.#findings.noteIncomplete(layer);
     const state = checkSchema(walk, (finding) => {
       const isRaised = finding.code === 'schema.corrupt' && this.#options.isAlarmDamage;
-      sinks.schema?.(isRaised ? { ...finding, severity: 'lossy' } : finding);
+      // No layer can judge the data of a newer etcd.
+      const isNewer = finding.code === 'schema.unsupported' && countsAsDamage(finding);
+      const sink = sinks.schema ?? (isNewer ? this.#findings.layer([...this.#layers][0]!) : undefined);
+      sink?.(isRaised ? { ...finding, severity: 'lossy' } : finding);
     });
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost)

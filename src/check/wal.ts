@@ -2,8 +2,8 @@
  * The layer `log` of verify: checks the WAL segments and their CRC chain, the raft snapshots, and that WAL, snapshots
  * and database belong together.
  */
-import { basename, join } from 'node:path';
-import { entrySize, isDirectory, isThere, listNames, pathExists } from '../bytes/disk/directory.ts';
+import { join } from 'node:path';
+import { entrySize, listNames, pathExists } from '../bytes/disk/directory.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import {
@@ -15,14 +15,13 @@ import {
   type Severity,
   ToolError,
 } from '../errors.ts';
-import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName, receivedName, parseReceivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
-import { type WalPaths, memberDatabaseOf } from '../member/paths.ts';
+import { type WalPaths, memberDatabaseOf, findStrayDirectory } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
@@ -124,24 +123,11 @@ type SkippedFiles = Map<string, WalCheckOptions['bytes'][number]>;
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
-/**
- * Reports a directory at which etcd exits before it reads the data, and returns the reason. Source: etcd v3.6
- * server/etcdmain/etcd.go, server/etcdserver/api/snap/snapshotter.go.
- */
+/** Reports a directory at which etcd exits before it reads the data, and returns the reason. */
 function checkLayout({ memberDir }: WalPaths, found: Found): string | undefined {
-  if (memberDir === undefined) return undefined;
-  const proxy = join(memberDir, '..', 'proxy');
-  const snapDir = join(memberDir, SNAP_DIRECTORY);
-  const leftovers = listNames(snapDir).flatMap((name) =>
-    name.startsWith('db.tmp') ? join(snapDir, name) : [],
-  );
-  const isBesideProxy = basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy);
-  const path = isBesideProxy ? proxy : leftovers.find((one) => isDirectory(one) && listNames(one).length > 0);
-  if (path === undefined) return undefined;
-  const obstacle = isBesideProxy
-    ? 'the data directory also holds that of a proxy'
-    : `etcd cannot remove ${basename(path)}`;
-  found('log.start', 'fatal', `no server can start: ${obstacle}`, path, `move ${path} away`);
+  const { path, obstacle } = (memberDir !== undefined && findStrayDirectory(memberDir)) || {};
+  if (obstacle !== undefined)
+    found('log.start', 'fatal', `no server can start: ${obstacle}`, path, `move ${path} away`);
   return obstacle;
 }
 

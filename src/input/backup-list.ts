@@ -30,6 +30,11 @@ const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> =
   [/\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i, 'not named like a backup'],
 ];
 
+/** Returns the reason why a file of this name beside backups is not one itself, if there is any. */
+export function reasonToSkip(name: string): string | undefined {
+  return SKIPPED_NAMES.find(([pattern]) => pattern.test(name))?.[1];
+}
+
 /**
  * Lists a directory of backups, without its subdirectories. Returns undefined if `path` is a single input, such as a
  * file or a data directory, or if it cannot be listed. Verifying the path then reports the reason.
@@ -47,9 +52,7 @@ export function listBackups(path: string): BackupList | undefined {
   const list: BackupList = { paths: [], skipped: [] };
   for (const name of names) {
     const file = join(path, name);
-    const reason = isDirectory(file)
-      ? 'directory'
-      : SKIPPED_NAMES.find(([pattern]) => pattern.test(name))?.[1];
+    const reason = isDirectory(file) ? 'directory' : reasonToSkip(name);
     if (reason === undefined) list.paths.push(file);
     else list.skipped.push({ path: file, reason });
   }

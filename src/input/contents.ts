@@ -9,6 +9,7 @@ import {
   SNAP_DIRECTORY,
   WAL_DIRECTORY,
 } from '../format/datadir.ts';
+import { reasonToSkip } from './backup-list.ts';
 import { isDatabase, isLevelFile } from './file-type.ts';
 
 type Meaning = 'database' | 'packed' | 'other';
@@ -20,6 +21,9 @@ export class Contents {
   readonly #wanted: readonly string[];
   readonly #found = new Map<string, Meaning>();
   readonly #names = new Set<string>();
+  /** For each directory, whether it holds a backup, and the files that may be damaged ones. */
+  readonly #folders = new Map<string, { hasBackup: boolean; unknown: string[] }>();
+  #databaseCount = 0;
 
   /** `inner` selects the files or directories whose path ends with it. An empty string selects everything. */
   constructor(inner: string) {
@@ -59,8 +63,20 @@ export class Contents {
     const root = wanted.length > found.length ? wanted : found;
     const meaning =
       directory !== undefined || isDatabase(head) ? 'database' : containerOfStart(head) && 'packed';
-    // A backup that has lost its meta pages is known only by its name.
-    this.#found.set(root, meaning || (name.endsWith('.db') ? 'database' : 'other'));
+    // A backup that has lost its meta pages is known only by its name, or by an intact one beside it.
+    this.#set(root, meaning || (name.endsWith('.db') ? 'database' : 'other'));
+    if (root !== name) return;
+    const folder = this.#folders.get(dirname(name)) ?? { hasBackup: false, unknown: [] };
+    this.#folders.set(dirname(name), folder);
+    folder.hasBackup ||= meaning === 'database';
+    const isBinary = head.length === 0 || head.includes(0);
+    if (!meaning && isBinary && reasonToSkip(basename(name)) === undefined) folder.unknown.push(name);
+    if (folder.hasBackup) for (const one of folder.unknown.splice(0)) this.#set(one, 'database');
+  }
+
+  #set(path: string, meaning: Meaning): void {
+    this.#databaseCount += Number(meaning === 'database') - Number(this.#found.get(path) === 'database');
+    this.#found.set(path, meaning);
   }
 
   /**
@@ -94,8 +110,7 @@ export class Contents {
   #meantBy(only: string): string {
     const isOfMember =
       (kindOfPath(only) === 'segment' && dirname(only) !== '.') ||
-      (`/${only}`.endsWith(`/${MEMBER_DIRECTORY}/${SNAP_DIRECTORY}/${DATABASE_NAME}`) &&
-        !this.isBareDatabase);
+      (`/${only}`.endsWith(`/${SNAP_DIRECTORY}/${DATABASE_NAME}`) && !this.isBareDatabase);
     return isOfMember ? [...this.#found.keys()][0]! : only;
   }
 
@@ -114,7 +129,7 @@ export class Contents {
 
   /** Whether the archive has more than one database. */
   get isAmbiguous(): boolean {
-    return [...this.#found.values()].filter((meaning) => meaning === 'database').length > 1;
+    return this.#databaseCount > 1;
   }
 }
 

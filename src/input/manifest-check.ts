@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { startSha256 } from '../bytes/hash/sha256.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { findingOf, type FindingSink, ToolError } from '../errors.ts';
+import { findingOf, type FindingSink, ToolError, UnsupportedError } from '../errors.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
 
 export const REFETCH_HINT = 'fetch the bundle again from its source';
@@ -46,7 +46,10 @@ export async function checkBundle(
   return manifest;
 }
 
-/** Returns the manifest at `path`. Reports an invalid one, and notes that of another program. Throws `io.` errors. */
+/**
+ * Returns the manifest at `path`. Reports an invalid one, and notes that of another program. Throws
+ * `io.` errors, and `UnsupportedError` for a newer format.
+ */
 function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   using source = openFile(path);
   // An oversized manifest is cut off one byte after the limit, so it remains invalid.
@@ -58,7 +61,7 @@ function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   try {
     return decodeManifest(bytes);
   } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
+    if (!(error instanceof ToolError) || error instanceof UnsupportedError) throw error;
     sink(findingOf(error));
     return undefined;
   }

@@ -4,6 +4,7 @@
  */
 import { mkdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path/posix';
+import { ioError } from '../bytes/disk/io-error.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import {
   CorruptError,
@@ -60,7 +61,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const writtenAt = openStream ? new Date() : statSync(path).mtime;
   const writer = new PartWriter(directory, { contents, writtenAt }, context);
   const damage: Finding[] = [];
-  const walDirs = new Set<string>();
+  const directories = new Set<string>();
   const failures = new Set<CorruptError>();
   const keep = (error: unknown): void => {
     if (!(error instanceof CorruptError) || writer.count === 0) throw error;
@@ -71,6 +72,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const { disk, signal, progress } = context;
   const parts = readParts(path, {
     report: (finding) => damage.push(finding),
+    onDirectory: (name) => void directories.add(name),
     input: await openStream?.(),
     limits,
     disk,
@@ -79,7 +81,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   });
   try {
     for await (const part of parts) {
-      if (kindOfPath(part.name) === 'segment') walDirs.add(dirname(part.name));
+      if (kindOfPath(part.name) === 'segment') directories.add(dirname(part.name));
       try {
         // The free space check skips WAL segments, because a new segment is mostly zeros, which take no disk space.
         const isChecked = writer.isWanted(part) && kindOfPath(part.name) !== 'segment';
@@ -111,9 +113,8 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   const place = join(directory, name);
   const isFile = statSync(place).isFile();
-  // Commands warn about a database that is read without the WAL beside it.
-  const walDir = join(name, '..', '..', 'wal');
-  if (isFile && walDirs.has(walDir)) mkdirSync(join(directory, walDir), { recursive: true });
+  // The layout matters too: etcd exits at an empty `proxy`, and commands warn about the WAL beside a database.
+  for (const one of directories) makeUnlessTaken(join(directory, one));
   // If a single file was selected, a skipped entry matters only if it collides with that file, or may be another database.
   const counted = damage.filter(
     ({ code, where, affects }) =>
@@ -136,6 +137,16 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     damage: counted,
     manifest,
   };
+}
+
+/** An archive can hold a file and a directory of one name. The file is kept. */
+function makeUnlessTaken(path: string): void {
+  try {
+    mkdirSync(path, { recursive: true });
+  } catch (error) {
+    if (!['EEXIST', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code!))
+      throw ioError(error, { operation: 'mkdir', path });
+  }
 }
 
 function unsupportedEntry({ message, where }: Finding): UnsupportedError {

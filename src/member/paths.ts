@@ -1,10 +1,11 @@
 /** Determines the kind of input that a path names. */
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { mistakenDirectory } from './locate.ts';
 
@@ -114,4 +115,19 @@ export interface MemberPaths {
 /** Returns whether an input of this kind is a directory. */
 export function isDirectoryKind(kind: InputKind | 'unknown'): boolean {
   return kind === 'data directory' || kind === 'member directory' || kind === 'log directory';
+}
+
+/**
+ * Returns a directory at which etcd exits before it reads the data. Source: etcd v3.6 server/etcdmain/etcd.go,
+ * server/etcdserver/api/snap/snapshotter.go.
+ */
+export function findStrayDirectory(memberDir: string): { path: string; obstacle: string } | undefined {
+  const proxy = join(memberDir, '..', 'proxy');
+  if (basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy))
+    return { path: proxy, obstacle: 'the data directory also holds that of a proxy' };
+  const snapDir = join(memberDir, SNAP_DIRECTORY);
+  const path = listNames(snapDir)
+    .flatMap((name) => (name.startsWith('db.tmp') ? join(snapDir, name) : []))
+    .find((one) => isDirectory(one) && listNames(one).length > 0);
+  return path === undefined ? undefined : { path, obstacle: `etcd cannot remove ${basename(path)}` };
 }

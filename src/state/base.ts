@@ -11,7 +11,14 @@ import { assertAgreement, foreignWal, throwDamage, viewForComparison } from '../
 import { isForeignWal } from '../check/agreement/position.ts';
 import { walkDatabase } from '../check/database.ts';
 import { checkSchema } from '../check/schema.ts';
-import { affectedBy, CorruptError, type FindingSink, RefusedError, ToolError } from '../errors.ts';
+import {
+  affectedBy,
+  CorruptError,
+  type FindingSink,
+  RefusedError,
+  ToolError,
+  UnsupportedError,
+} from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { withOlderMeta } from '../format/bolt/meta.ts';
@@ -127,6 +134,11 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
     isForeignWal({ schema: stored, wal })
   )
     throw foreignWal({ file: path, wal });
+  if (first.code === 'schema.unsupported')
+    throw new UnsupportedError(first.code, first.message, {
+      where: { file: path },
+      hint: 'use a newer etcdkit',
+    });
   const isUnknownVersion = stored !== undefined && schemaVersionOf(stored) === undefined;
   if (isUnknownVersion || !reachesEnd(search, commit)) throw first;
   for (const [kind, openCandidate] of fallbacks(search, isContradiction(first) ? undefined : file)) {

@@ -196,7 +196,8 @@ async function tryBase(input: OpenedInput, damage: Damage): Promise<Base | undef
   try {
     return await openBase(input.files, { pacer: new Pacer({ signal: input.context.signal }) });
   } catch (error) {
-    if (!isDataError(error) || !isThere(input.files.database)) throw error;
+    if (!isDataError(error) || error.code === 'schema.unsupported' || !isThere(input.files.database))
+      throw error;
     const message = `the database is shown without its WAL: ${error.message}`;
     damage.add({ code: 'log.tail', severity: 'lossy', where: { file: input.files.walDir! }, message });
     return undefined;

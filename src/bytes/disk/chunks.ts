@@ -1,4 +1,5 @@
 /** Reads a file or standard input as a sequence of chunks. */
+import { fstatSync, readSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { Pacer, type ProgressSink } from '../work/pacer.ts';
 import { ioError } from './io-error.ts';
@@ -43,6 +44,8 @@ export async function* stdinChunks(pace: Pace): AsyncGenerator<Uint8Array> {
   // The process that writes to the pipe may stall indefinitely, so the signal must be able to abort a pending read.
   if (pace.signal) addAbortSignal(pace.signal, stdin);
   try {
+    // Node reads a directory as an empty stream, whereas this call fails.
+    if (fstatSync(0).isDirectory()) readSync(0, new Uint8Array(1));
     for await (const chunk of stdin as AsyncIterable<Uint8Array>) {
       if (pacer.isDue()) await pacer.yieldIfDue(doneBytes);
       doneBytes += chunk.length;

@@ -10,6 +10,8 @@ import type { ReportEntry, Item, ReportValue } from './report.ts';
 export interface AccessTextOptions {
   /** Whether to print password hashes. */
   showSecrets: boolean;
+  /** Whether bucket `auth` is unreadable. */
+  isStatusUnknown: boolean;
 }
 
 export const TYPE_NAMES = ['READ', 'WRITE', 'READWRITE'];
@@ -19,8 +21,17 @@ export const EVERYTHING = '[, <open ended>';
 
 const shownRole = (role: string): string => shownText(encodeString(role));
 
-export function accessText(state: SchemaState, { showSecrets }: AccessTextOptions): string {
-  const status = `Authentication Status: ${state.isAuthEnabled}\nAuthRevision: ${state.authRevision ?? 0}\n`;
+function statusOf(
+  state: SchemaState,
+  { isStatusUnknown }: AccessTextOptions,
+): { enabled?: boolean; revision?: number } {
+  return isStatusUnknown ? {} : { enabled: state.isAuthEnabled, revision: state.authRevision ?? 0 };
+}
+
+export function accessText(state: SchemaState, options: AccessTextOptions): string {
+  const { showSecrets } = options;
+  const { enabled = 'unknown', revision = 'unknown' } = statusOf(state, options);
+  const status = `Authentication Status: ${enabled}\nAuthRevision: ${revision}\n`;
   const users = state.users.map(({ name, password, roles }) => {
     const secret = showSecrets ? `Password: ${shownText(password)}\n` : '';
     return `\nUser: ${shownText(name)}\nRoles:${roles.map((role) => ` ${shownRole(role)}`).join('')}\n${secret}`;
@@ -52,12 +63,14 @@ export function rangeText({ key, rangeEnd }: Permission, textOf = shownText): st
 }
 
 /** Returns the JSON document. Keys are base64, as in etcd's JSON. */
-export function accessDocument(state: SchemaState, { showSecrets }: AccessTextOptions): ReportEntry {
+export function accessDocument(state: SchemaState, options: AccessTextOptions): ReportEntry {
+  const { showSecrets } = options;
+  const { enabled, revision } = statusOf(state, options);
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
-  const userOf = ({ name, password, roles, options }: User): ReportValue => ({
+  const userOf = ({ name, password, roles, options: userOptions }: User): ReportValue => ({
     name: shownText(name),
     roles: roles.map(shownRole),
-    noPassword: options?.noPassword || undefined,
+    noPassword: userOptions?.noPassword || undefined,
     password: showSecrets ? shownText(password) : undefined,
   });
   const permissionOf = ({ permType, key, rangeEnd }: Permission): ReportValue => ({
@@ -70,15 +83,17 @@ export function accessDocument(state: SchemaState, { showSecrets }: AccessTextOp
     keyPermission: keyPermission.map(permissionOf),
   });
   return [
-    { json: 'enabled', value: state.isAuthEnabled },
-    { json: 'authRevision', value: state.authRevision ?? 0 },
+    { json: 'enabled', value: enabled ?? null },
+    { json: 'authRevision', value: revision ?? null },
     { json: 'users', value: state.users.map(userOf) },
     { json: 'roles', value: state.roles.map(roleOf) },
   ];
 }
 
 /** Returns one table row per grant. */
-export function accessTable(state: SchemaState, { showSecrets }: AccessTextOptions): ReportEntry[] {
+export function accessTable(state: SchemaState, options: AccessTextOptions): ReportEntry[] {
+  const { showSecrets } = options;
+  const { enabled = 'unknown', revision = 'unknown' } = statusOf(state, options);
   const row = (kind: string, name: string, what: string): Item[] => [
     { field: 'Kind', column: 'kind', value: kind },
     { field: 'Name', column: 'name', value: name },
@@ -96,8 +111,8 @@ export function accessTable(state: SchemaState, { showSecrets }: AccessTextOptio
     );
   });
   return [
-    row('auth', 'enabled', String(state.isAuthEnabled)),
-    row('auth', 'revision', String(state.authRevision ?? 0)),
+    row('auth', 'enabled', String(enabled)),
+    row('auth', 'revision', String(revision)),
     ...users,
     ...roles,
   ];

@@ -40,6 +40,8 @@ export class Archive {
   readonly file: string;
   readonly report: FindingSink;
   readonly limits: ArchiveLimits;
+  /** Receives the normalized name of each directory entry. */
+  readonly onDirectory: ((name: string) => void) | undefined;
   /** Returns the size of the input file, or the number of bytes received so far from a stream. */
   readonly sizeBytes: () => number;
   /** Offset of the most recent chunk in the compressed input. Undefined if the input is not compressed. */
@@ -53,9 +55,11 @@ export class Archive {
     report: FindingSink;
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
+    onDirectory?: Archive['onDirectory'];
   }) {
     this.file = options.file;
     this.report = options.report;
+    this.onDirectory = options.onDirectory;
     this.sizeBytes = options.sizeBytes;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
   }

@@ -33,6 +33,8 @@ export interface ReadPartsOptions {
    * trailing data.
    */
   report: FindingSink;
+  /** Receives the name of each directory entry. */
+  onDirectory?: ((name: string) => void) | undefined;
   limits?: Partial<ArchiveLimits> | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
@@ -54,6 +56,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     sizeBytes: () => source?.size ?? input.position,
     report: options.report,
     limits: options.limits,
+    onDirectory: options.onDirectory,
   });
   const input = new ChunkReader(
     archive.limited(source ? extentChunks(source, options) : (options.input ?? stdinChunks(options))),

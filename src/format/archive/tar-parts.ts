@@ -25,6 +25,7 @@ export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGene
     const isPart = refusal === undefined && FILE_TYPES.has(entry.type ?? '');
     const part = isPart ? await partWithin(content, { input, archive }) : undefined;
     if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where, kindOf(entry));
+    else if (entry.type === 'directory') archive.onDirectory?.(name);
     else if (part && archive.admit({ name: entry.name, partName: part.name }, where)) yield part;
     await content.passOver();
     await passPadding(input, archive, entry);

@@ -61,7 +61,8 @@ export async function* zipParts(source: Extent, archive: Archive, pace: Pace): A
     const where = { offset: entry.relativeOffsetOfLocalHeader };
     if (refusal !== undefined)
       archive.leaveOut(name, refusal, where, isLink(entry, name) ? 'link' : undefined);
-    else if (!name.endsWith('/')) {
+    else if (name.endsWith('/')) archive.onDirectory?.(normalName(name));
+    else {
       const part = await partOf(entry, { name: normalName(name), zip, source, archive, pace });
       if (archive.admit({ name, partName: part.name }, where)) yield part;
     }

@@ -46,6 +46,7 @@ export function renderPage({ verified, space, pages, other }: Figures, redaction
     <header><h1><small>etcdkit report</small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav></header>
     <main>${verdict(verified)}${facts(verified)}
+    ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
     ${isDirectoryKind(verified.kind) && ' Space, pages, writes and busiest keys describe the database without the WAL.'}

@@ -30,12 +30,15 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const path = operands[0]!;
   const damage = new DamageReport();
   const { readSchema } = await import('../../../ops/inspect/kv/schema.ts');
-  const { state } = await readSchema(
+  const { state, isDamaged } = await readSchema(
     path,
     { walDir: flags['wal-dir'], report: damage.sink },
     await call.context(),
   );
-  const options = { showSecrets: flags['show-secrets'] };
+  const options = {
+    showSecrets: flags['show-secrets'],
+    isStatusUnknown: isDamaged && state.authRevision === undefined,
+  };
   if (format === 'simple') writeOut(accessText(state, options));
   else if (format.startsWith('json')) print({ entries: [accessDocument(state, options)] });
   else print({ entries: accessTable(state, options) });

@@ -15,6 +15,8 @@ export interface StoredSchema {
   state: SchemaState;
   /** Raw rows by bucket. */
   rows: ReadonlyMap<string, Row[]>;
+  /** Whether damage was found, so that a missing row may be an unreadable one. */
+  isDamaged: boolean;
 }
 
 export async function readSchema(
@@ -24,6 +26,7 @@ export async function readSchema(
 ): Promise<StoredSchema> {
   return await readState(path, { walDir, report }, context, async (state) => {
     const rows = schemaRows(state.rows);
-    return { rows, state: decodeSchema(rows, { file: state.databaseName, report }) };
+    const decoded = decodeSchema(rows, { file: state.databaseName, report: state.report });
+    return { rows, state: decoded, isDamaged: state.firstDamage() !== undefined };
   });
 }

@@ -12,7 +12,7 @@ import { ClusterLog } from '../../../member/cluster-log.ts';
 import { unsupportedVersionOf } from '../../../member/data-version.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
 import { clusterOf } from '../../../member/membership.ts';
-import type { InputKind } from '../../../member/paths.ts';
+import { findStrayDirectory, type InputKind } from '../../../member/paths.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
 import { parseVersion, type Version } from '../../../store/versions.ts';
@@ -105,6 +105,7 @@ async function checkOpened(
   const findings = [
     ...damage,
     ...(member instanceof ToolError ? [unreadable(member, situation)] : []),
+    ...judgeLayout(input.memberDir),
     ...judgeFiles(read, situation, learnersMax),
     ...judgeState(read, { to, quotaBytes }),
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
@@ -144,6 +145,13 @@ function unreadable({ message, where = {}, hint }: ToolError, situation: Situati
     message: `no server can start: ${message}`,
     hint: hint ?? adviceOn('start', situation),
   };
+}
+
+function judgeLayout(memberDir: string | undefined): Finding[] {
+  const stray = memberDir === undefined ? undefined : findStrayDirectory(memberDir);
+  if (!stray) return [];
+  const message = `no server can start: ${stray.obstacle}`;
+  return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, hint: `move ${stray.path} away` }];
 }
 
 /** Returns findings for everything that the target server would reject or misread. */
