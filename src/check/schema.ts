@@ -78,7 +78,7 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
 }
 
 /** Returns a finding for the database of a newer etcd, whose rules are unknown. */
-function newerVersionFinding({ storageVersion }: SchemaState, file: string): Finding | undefined {
+export function newerVersionFinding({ storageVersion }: SchemaState, file: string): Finding | undefined {
   const storage = parseVersion(storageVersion ?? '');
   const newest = parseVersion(NEWEST_VERSION)!;
   if (storage?.major !== newest.major || compareMinor(storage, newest) <= 0) return undefined;

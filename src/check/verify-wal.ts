@@ -10,6 +10,7 @@ import { memberDatabaseOf, recogniseWal, type WalPaths } from '../member/paths.t
 import { readSchemaLeniently } from '../member/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { type Facts, Findings, type VerifyReport } from './report.ts';
+import { newerVersionFinding } from './schema.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { VerifyOptions } from './verify.ts';
 import { checkWal } from './wal.ts';
@@ -58,7 +59,9 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
     memberDir === undefined ? {} : readState(database ?? memberDatabaseOf(memberDir), sink);
   const pacer = new Pacer({ signal: options.signal, progress: options.progress });
   const report = { path, kind: input.kind, bytes: [], facts };
-  const starts = await checkWal({ ...report, input, state, sink, pacer });
+  const newer = state && newerVersionFinding(state, database!);
+  if (newer) sink(newer);
+  const starts = newer ? [] : await checkWal({ ...report, input, state, sink, pacer });
   return reportOf(findings, { ...report, starts });
 }
 

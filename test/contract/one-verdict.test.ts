@@ -1,8 +1,9 @@
 /** Checks that the commands agree on data that is intact, but that must not be used as it is. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { runProgram } from '../cli/program.ts';
@@ -10,7 +11,7 @@ import { put } from '../store/apply/state-machine.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 import { editRows } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
-import { SimulatedMember } from '../support/simulated-member.ts';
+import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
 
 function writeBackup(t: TestContext, content: Uint8Array): string {
   const path = join(scratch(t), 'backup.db');
@@ -71,4 +72,60 @@ test('restores no database whose small buckets have damaged pages', (t) => {
   const withSequence = content.replaceAll(`authRoles${'\0'.repeat(9)}`, `authRoles${'\0'.repeat(8)}\x01`);
   const path = writeBackup(t, Buffer.from(withSequence, 'latin1'));
   assert.deepEqual(exitCodesOf(['verify', path], ['restore', path, '--dry-run']), [3, 3]);
+});
+
+/** Returns a tar archive of the content of a directory. */
+function packed(t: TestContext, directory: string): string {
+  const path = join(scratch(t), 'packed.tar');
+  execFileSync('tar', ['-cf', path, '-C', directory, '.']);
+  return path;
+}
+
+test('does not treat the directory of a newer etcd as damage', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  await editRows(dataDir, 'meta', { storageVersion: '3.9.0' });
+  assert.deepEqual(
+    exitCodesOf(
+      ['wal', 'verify', dataDir],
+      ['verify', dataDir, '--layers', 'pages,log'],
+      ['kv', 'get', dataDir, 'a'],
+      ['save', '--data-dir', dataDir, '-o', join(scratch(t), 'saved.db')],
+    ),
+    [1, 1, 5, 5],
+  );
+});
+
+test('finds an empty proxy directory in every command, and in an archive', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  const commands = (): string[][] => [
+    ['verify', packed(t, dataDir)],
+    ['upgrade', 'check', dataDir, '--to', '3.6'],
+  ];
+  assert.deepEqual(exitCodesOf(...commands()), [0, 0]);
+  mkdirSync(join(dataDir, 'proxy'));
+  assert.deepEqual(exitCodesOf(...commands()), [3, 3]);
+});
+
+test('takes an archive of snap/db for a member that lacks its WAL', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const memberDir = scratch(t);
+  mkdirSync(join(memberDir, 'snap'));
+  writeFileSync(join(memberDir, 'snap', 'db'), readFileSync(databasePath(await member.directory())));
+  const archive = packed(t, memberDir);
+  assert.deepEqual(exitCodesOf(['verify', archive], ['verify', `${archive}/snap/db`]), [3, 0]);
+});
+
+test('does not choose the intact one of two backups in an archive', (t) => {
+  const folder = dirname(writeBackup(t, readFixture('snap/snap-3.6.db').subarray(0, -32)));
+  writeFileSync(join(folder, 'notes'), 'text');
+  assert.deepEqual(exitCodesOf(['verify', packed(t, folder)]), [0]);
+  writeFileSync(join(folder, 'etcd-snapshot-2'), Buffer.alloc(8192));
+  assert.match(runProgram(['verify', packed(t, folder)]).stdout, /holds 2 databases/);
+});
+
+test('invents no status of authentication if its bucket is unreadable', (t) => {
+  const content = Buffer.from(readFixture('snap/snap-3.6.db')).subarray(0, -32).toString('latin1');
+  const damaged = content.replaceAll(`auth${'\0'.repeat(24)}\x02`, `auth${'\0'.repeat(24)}\x42`);
+  const { stdout } = runProgram(['auth', 'ls', writeBackup(t, Buffer.from(damaged, 'latin1'))]);
+  assert.match(stdout, /^Authentication Status: unknown\nAuthRevision: unknown\n/);
 });
