@@ -2,7 +2,7 @@
  * Checks that the database and the WAL of a member agree. The steps are in `agreement/`:
  *
  * 1. `position`: both belong to one member, and the WAL holds the consistent index.
- * 2. `content`: the revisions above the last compaction match their entries.
+ * 2. `content`: the revisions above the last compaction match their entries, and `last-write` finds none missing.
  * 3. `rebuilt`: the rest of the state matches, if a small WAL holds all of it.
  * 4. `live-values`: the live values below the last compaction match their entries, at any size of the WAL.
  * 5. `access`: the leases, users and roles match their last entries, in any part of a WAL.

@@ -23,6 +23,8 @@ export type ClusterEvent = { index: number } & (
   | { kind: 'version-test'; version: string }
 );
 
+const ACCOUNT_CHANGE = /^auth(?:User|Role)(?:Add|Delete|Change|Grant|Revoke)/;
+
 export class ClusterLog {
   events: ClusterEvent[] = [];
   /** Indexes of v2 requests, ascending. */
@@ -116,9 +118,9 @@ export class ClusterLog {
  * Returns whether a request can change which writes are allowed. A change of users or roles counts only while auth is
  * enabled, which shows as a user name in the request header.
  */
-function changesAccess(request: InternalRaftRequest): boolean {
+export function changesAccess(request: InternalRaftRequest): boolean {
   const { alarm, authEnable, authDisable, header } = request;
   if (alarm) return alarm.action !== ALARM_ACTION.get;
   if (authEnable || authDisable) return true;
-  return Boolean(header?.username) && (requestName(request)?.startsWith('auth') ?? false);
+  return Boolean(header?.username) && ACCOUNT_CHANGE.test(requestName(request) ?? '');
 }

@@ -94,7 +94,7 @@ export class EffectiveWal {
   isEndDamaged = false;
   #runs: Run[] = [];
   /** The spans before the last gap. */
-  readonly #earlier: EntrySpan[] = [];
+  readonly #earlier: Array<{ span: EntrySpan; runs: Run[] }> = [];
   /** The search that has led to `#runs`. */
   #found: FoundFrame | undefined;
   #searchCount = 0;
@@ -110,7 +110,10 @@ export class EffectiveWal {
    */
   #conflict: { term: number; lastIndex: number } | undefined;
 
-  private constructor(segments: readonly Segment[], { findings, readsPastTear = false }: ScanOptions) {
+  private constructor(
+    segments: readonly Segment[],
+    { findings, readsPastTear = false }: Omit<ScanOptions, 'pacer'>,
+  ) {
     this.segments = segments;
     this.#isSalvage = readsPastTear;
     const report: FindingSink = (finding) => {
@@ -180,7 +183,17 @@ export class EffectiveWal {
 
   /** Returns all spans in WAL order. The last one holds the effective entries, if there are any. */
   spans(): EntrySpan[] {
-    return [...this.#earlier, ...this.#currentSpan()];
+    return [...this.#earlier.map(({ span }) => span), ...this.#currentSpan()];
+  }
+
+  /** Returns the WAL without the entries behind a gap, if the committed entry `index` lies before one. */
+  around(index: number): EffectiveWal {
+    const found = this.#earlier.findLast(({ span }) => span.firstIndex <= index && index <= span.commit);
+    const isInLast = this.termAt(index) !== undefined;
+    if (!found || isInLast) return this;
+    const part = Object.assign(new EffectiveWal(this.segments, {}), this);
+    [part.#runs, part.#runsCommit, part.#found] = [found.runs, found.span.commit, found.span.found];
+    return part;
   }
 
   #currentSpan(): EntrySpan[] {
@@ -200,7 +213,7 @@ export class EffectiveWal {
   }
 
   #endSpan(): void {
-    this.#earlier.push(...this.#currentSpan());
+    this.#earlier.push(...this.#currentSpan().map((span) => ({ span, runs: this.#runs })));
     this.#runs = [];
   }
 

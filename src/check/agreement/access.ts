@@ -26,7 +26,7 @@ interface Effect {
   isShown: boolean;
   /** The items that decide whether the request fails. */
   needs?: string[];
-  /** Who may make the request while authentication is enabled. Defaults to `admin`. */
+  /** The users that may make the request while authentication is enabled. Defaults to `admin`. */
   permits?: 'anyone' | 'admin' | 'current admin' | 'no one';
 }
 
@@ -65,6 +65,7 @@ export async function compareAccess({ file, rows, schema, wal, sink, pacer }: Su
     [VERSION, events.findLast(({ kind }) => kind === 'version')?.index ?? 0],
   ]);
   let period: Period = { isAuthOff: wal.whyIncomplete === undefined && wal.lastForcedIndex === 0 };
+  let lastDisable = 0;
   // etcd 3.4 can have applied entries beyond its consistent index.
   const upTo = schemaTraitsOf(schema).keepsBucketsCurrent ? consistentIndex : wal.lastIndex;
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: Math.min(upTo, lastAccessEntry) })) {
@@ -81,9 +82,9 @@ export async function compareAccess({ file, rows, schema, wal, sink, pacer }: Su
       else suspects.set(effect.item, { ...effect, index, header, period });
     }
     if (authEnable) period = { isAuthOff: false };
-    if (authDisable) period = { isAuthOff: period.isAuthOff || header?.username === ROOT };
+    if (authDisable)
+      [period, lastDisable] = [{ isAuthOff: period.isAuthOff || header?.username === ROOT }, index];
   }
-  period.isAuthOff ||= !isAuthEnabled && (changedAt.get(AUTHENTICATION) ?? 0) <= consistentIndex;
 
   for (const { item, index, header, period: then, needs = [], permits = 'admin' } of suspects.values()) {
     const isUnchanged = (name: string): boolean => (changedAt.get(name) ?? 0) <= index;
@@ -97,7 +98,8 @@ export async function compareAccess({ file, rows, schema, wal, sink, pacer }: Su
       'current admin': isAdmin && seenRevision >= authRevision,
       'no one': false,
     }[permits];
-    if (!needs.every(isUnchanged) || !(then.isAuthOff || isPermitted)) continue;
+    const isAuthOff = then.isAuthOff || (!isAuthEnabled && index > lastDisable);
+    if (!needs.every(isUnchanged) || !(isAuthOff || isPermitted)) continue;
     const message = `the state of ${item} contradicts entry ${index} of the WAL`;
     sink({ code: 'agreement.state', severity: 'lossy', where: { file }, message });
   }

@@ -1,8 +1,7 @@
 /** Compares key, value and lease of every revision above the last compaction with the entry that wrote it. */
 import { latin1, showBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import type { ErrorCode, Finding } from '../../errors.ts';
-import { Applier } from '../../store/apply/applier.ts';
+import type { ErrorCode } from '../../errors.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -14,6 +13,7 @@ import {
   type Difference,
   DIFFERENCES_MAX,
 } from './alignment.ts';
+import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
 import { keyOfChange, RevisionReader } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import { differingPart, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
@@ -27,8 +27,6 @@ export interface Coverage {
 }
 
 const EMPTY_STORE_REVISION = 1;
-const LOST_HINT =
-  'possible causes: a copy of a running member, a lost disk write, or a crash of etcd 3.5.0 to 3.5.2';
 const AHEAD_HINT =
   'possible causes: a copy of a running member, an old WAL left in place after a restore, or a crash of etcd 3.5.0 to 3.5.5';
 
@@ -43,8 +41,8 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
   const findings = best.differences.toReversed().map((difference) => describe(difference, input));
   if (ahead) findings.unshift(describeAhead(ahead, input));
   else if (hasUnexplained(best, input)) findings.unshift(describeUnexplained(best, input));
-  const lost = findings.length === 0 ? await findLostWrite(subject, input, best) : undefined;
-  if (lost) findings.push(describe(lost, input));
+  const atEnd = findings.length === 0 ? await checkLastWrite(subject, input, best.newestIndex) : undefined;
+  if (atEnd) findings.push(atEnd);
   for (const { key, ...finding } of findings)
     subject.sink({ ...finding, where: { file: subject.file, ...(key && { key: latin1(key) }) } });
   return { revisionCount: input.revision - input.floor, comparedCount: input.revision - best.low };
@@ -94,48 +92,12 @@ async function alignAhead(input: AlignmentInput, atIndex: Alignment): Promise<Al
   return ahead.cost < atIndex.cost - margin ? ahead : undefined;
 }
 
-/**
- * Looks for a write that is missing from the end of the database, by applying the entries after the newest revision
- * again in memory. In a healthy member none of them changes a key, so an entry that does change one was lost. The
- * alignment alone cannot distinguish a lost transaction from a failed one.
- */
-async function findLostWrite(
-  { rows, wal, pacer }: Subject,
-  { entries, revision, floorIndex }: AlignmentInput,
-  { newestIndex = floorIndex }: Alignment,
-): Promise<Difference | undefined> {
-  const after = Math.max(newestIndex, entries.after, wal.cluster.lastAccessChange);
-  if (after >= entries.upTo) return undefined;
-  const laterLeases = new Set<bigint>();
-  let applier: Applier | undefined;
-  for (const entry of wal.entries({ after, upTo: wal.lastIndex }, 'backward')) {
-    if (pacer.isDue()) await pacer.yieldIfDue();
-    const request = v3RequestOf(entry);
-    if (request?.leaseGrant) laterLeases.add(request.leaseGrant.id);
-    const op = writeOf(request);
-    if (!op || request?.leaseRevoke || entry.index > entries.upTo) continue;
-    if (flatten(op).some(({ requestPut }) => requestPut && laterLeases.has(requestPut.lease))) continue;
-    if (!applier) {
-      const backend = new Overlay(rows);
-      applier = new Applier(backend, await MvccStore.open(backend, pacer), { hasTerm: false });
-    }
-    applier.apply(entry, entry.at);
-    if (applier.keys.revision > revision) return { kind: 'lost', index: entry.index, revision };
-  }
-  return undefined;
-}
-
-type Description = Omit<Finding, 'where'> & { key?: Uint8Array | undefined };
-
 const lossy = (code: ErrorCode, message: string): Description => ({ code, severity: 'lossy', message });
 
 function describe({ kind, index, revision }: Difference, input: AlignmentInput): Description {
   const [entry] = input.wal.entries({ after: index - 1, upTo: index });
   const op = writeOf(v3RequestOf(entry!))!;
-  if (kind === 'lost') {
-    const message = `entry ${index} writes key ${showBytes(firstKeyOf(op))} after revision ${revision}, but the database lacks this write`;
-    return { ...lossy('agreement.lost-write', message), hint: LOST_HINT, key: firstKeyOf(op) };
-  }
+  if (kind === 'lost') return lostWrite({ index, key: firstKeyOf(op), revision });
   const puts = flatten(op).flatMap(({ requestPut }) => requestPut ?? []);
   for (const change of kind === 'content' ? input.revisions.changesAt(revision) : []) {
     const parts = puts.map((put) => differingPart(put, change)).filter((part) => part !== 'key');

@@ -1,0 +1,235 @@
+/**
+ * Checks the end of the database against the entries after its newest revision. The alignment cannot distinguish a
+ * lost write there from one that failed, or that etcd refused.
+ *
+ * An entry is applied again in memory if neither an alarm nor authentication can have refused it. In a healthy member it
+ * changes no key. The database shows the alarms and users after their last change. Before that, the entry of the newest
+ * revision shows them, because it was not refused.
+ */
+import { fromLatin1, showBytes } from '../../bytes/memory/order.ts';
+import type { Finding } from '../../errors.ts';
+import { requestName } from '../../format/proto/request.ts';
+import { ALARM_ACTION, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
+import { changesAccess } from '../../member/cluster-log.ts';
+import { type WalEntry } from '../../member/effective-wal.ts';
+import { Alarms } from '../../store/apply/alarms.ts';
+import { Applier } from '../../store/apply/applier.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
+import { checkPermission } from '../../store/apply/permissions.ts';
+import { isRejection } from '../../store/apply/rejected.ts';
+import { asCheckedByEarlyReleases, withoutReads } from '../../store/apply/replay-rules.ts';
+import { ROOT, Users } from '../../store/apply/users.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import type { AlignmentInput } from './alignment.ts';
+import type { Subject } from './subject.ts';
+import { canProduce, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
+
+const LOST_HINT =
+  'possible causes: a copy of a running member, a lost disk write, or a crash of etcd 3.5.0 to 3.5.2';
+
+/** The facts about alarms and authentication that are certain at an entry. */
+interface Access {
+  hasNoAlarm: boolean;
+  isAuthOff: boolean;
+  authRevisionMax: number;
+}
+
+/** For each item, the index of the last applied entry before which it may have had another state, or 0. */
+interface LastChanges {
+  alarm: number;
+  auth: number;
+  grants: Map<bigint, number>;
+}
+
+/** A finding without its file. */
+export type Description = Omit<Finding, 'where'> & { key?: Uint8Array | undefined };
+
+/** Returns the finding for a write that the database lacks after `revision`. */
+export function lostWrite({
+  index,
+  key,
+  revision,
+}: {
+  index: number;
+  key: Uint8Array;
+  revision: number;
+}): Description {
+  const message = `entry ${index} writes key ${showBytes(key)} after revision ${revision}, but the database lacks this write`;
+  return { code: 'agreement.lost-write', severity: 'lossy', key, message, hint: LOST_HINT };
+}
+
+/** Returns the first contradiction. `newestIndex` is the entry that matches the newest revision, if there is one. */
+export async function checkLastWrite(
+  subject: Subject,
+  input: AlignmentInput,
+  newestIndex: number | undefined,
+): Promise<Description | undefined> {
+  const { schema, wal, pacer } = subject;
+  const { entries, revision, floorIndex } = input;
+  const after = Math.max(newestIndex ?? floorIndex, entries.after);
+  const last = await findLastChanges(subject, after);
+  const newest = newestIndex === undefined ? undefined : newestPut(newestIndex, input);
+  let isUnique: boolean | undefined;
+  const isNewestCertain = async (): Promise<boolean> => (isUnique ??= await isOnlyMatch(newestIndex!, input));
+  const trial = new Trial(subject);
+
+  const isUnchanged = last.alarm + last.auth === 0 && schema.alarms.length === 0;
+  const txn = newest?.txn && asCheckedByEarlyReleases(withoutReads(newest.txn));
+  if (
+    newest &&
+    isUnchanged &&
+    !trial.permits({ ...newest, ...(txn && { txn }) }) &&
+    (await isNewestCertain())
+  ) {
+    const message = `the users and roles forbid entry ${newestIndex}, which wrote revision ${revision}`;
+    return { code: 'agreement.state', severity: 'lossy', message };
+  }
+
+  const known: Access = {
+    hasNoAlarm: newest !== undefined,
+    isAuthOff: newest !== undefined && !newest.header?.username,
+    authRevisionMax: newest?.header?.username ? newest.header.authRevision : Infinity,
+  };
+  for (const entry of wal.entries({ after, upTo: entries.upTo })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const { index } = entry;
+    const request = v3RequestOf(entry);
+    const op = writeOf(request);
+    if (request && changesAccess(request)) forget(known, request);
+    if (!op) continue;
+    const { header, leaseRevoke } = request!;
+    if (flatten(op).some(({ requestPut }) => (last.grants.get(requestPut?.lease ?? 0n) ?? 0) > index))
+      continue;
+    const isCurrentRoot =
+      header?.username === ROOT &&
+      header.authRevision >= Math.min(known.authRevisionMax, schema.authRevision ?? 0);
+    const mayBeRefused =
+      (index < last.alarm && !known.hasNoAlarm) || (index < last.auth && !known.isAuthOff && !isCurrentRoot);
+    if (leaseRevoke || mayBeRefused) continue;
+    const checks = { alarms: index > last.alarm, auth: index > last.auth };
+    if (!(await trial.writes(entry, checks))) continue;
+    const isCertain = (checks.alarms && checks.auth) || !newest || (await isNewestCertain());
+    return isCertain ? lostWrite({ index, key: firstKeyOf(op), revision }) : undefined;
+  }
+  // A revocation matches any tombstone, so a lost one can precede `newestIndex`.
+  const upTo = Math.min(entries.upTo, wal.cluster.lastAccessEntry);
+  for (const entry of wal.entries({ after: newest ? after : Math.max(floorIndex, entries.after), upTo })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const id = v3RequestOf(entry)?.leaseRevoke?.id;
+    const key = id === undefined ? undefined : await trial.findOrphan(id);
+    if (key) return lostWrite({ index: entry.index, key, revision });
+  }
+  return undefined;
+}
+
+async function findLastChanges({ schema, wal, pacer }: Subject, after: number): Promise<LastChanges> {
+  const last: LastChanges = { alarm: 0, auth: 0, grants: new Map() };
+  // etcd 3.4 can have applied such entries beyond its consistent index.
+  const upTo = schemaTraitsOf(schema).keepsBucketsCurrent ? (schema.consistentIndex ?? 0) : wal.lastIndex;
+  for (const entry of wal.entries({ after, upTo })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const request = v3RequestOf(entry);
+    if (request?.leaseGrant?.id) last.grants.set(request.leaseGrant.id, entry.index);
+    if (!request || !changesAccess(request)) continue;
+    // A restriction that is absent at the end has been absent since the last request that lifts it.
+    const { alarm, authDisable } = request;
+    if (alarm && (schema.alarms.length > 0 || alarm.action === ALARM_ACTION.deactivate))
+      last.alarm = entry.index;
+    if (!alarm && (schema.isAuthEnabled || authDisable)) last.auth = entry.index;
+  }
+  return last;
+}
+
+/** Returns the request of the newest revision if that has a put, which any alarm would have refused. */
+function newestPut(
+  index: number,
+  { wal, revisions, revision }: AlignmentInput,
+): InternalRaftRequest | undefined {
+  if (revisions.changesAt(revision).every(({ isTombstone }) => isTombstone)) return undefined;
+  const [entry] = wal.entries({ after: index - 1, upTo: index });
+  // The buffer of the entry is reused.
+  return v3RequestOf({ ...entry!, data: Uint8Array.from(entry!.data) });
+}
+
+/** Returns whether no earlier entry can have written the newest revision. A refused retry would match it too. */
+async function isOnlyMatch(index: number, input: AlignmentInput): Promise<boolean> {
+  const { wal, entries, revisions, revision, pacer } = input;
+  const changes = revisions.changesAt(revision);
+  for (const entry of wal.entries({ after: entries.after, upTo: index - 1 }, 'backward')) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const op = writeOf(v3RequestOf(entry));
+    if (op && canProduce(op, changes, 'exact')) return false;
+  }
+  return true;
+}
+
+/** Removes the facts that a change of the alarms or users makes uncertain. */
+function forget(known: Access, { alarm, authEnable, authDisable }: InternalRaftRequest): void {
+  if (alarm) known.hasNoAlarm &&= alarm.action !== ALARM_ACTION.activate;
+  else if (authEnable) known.isAuthOff = false;
+  else known.authRevisionMax += authDisable ? Infinity : 1;
+}
+
+/** Applies entries to a copy of the database in memory. It builds the key index only when it is needed. */
+class Trial {
+  readonly #subject: Subject;
+  readonly #users: Users;
+  readonly #alarms: Alarms;
+  #unrestricted: Applier | undefined;
+  #keyByLease: Map<bigint, string> | undefined;
+
+  constructor(subject: Subject) {
+    this.#subject = subject;
+    this.#users = new Users(new Overlay(subject.rows));
+    this.#alarms = new Alarms(new Overlay(subject.rows));
+  }
+
+  /** Returns whether the users and roles of the database allow a request. */
+  permits(request: InternalRaftRequest): boolean {
+    const leases = this.#unrestricted?.leases ?? { keysOf: () => [] };
+    return passes(() => checkPermission(requestName(request)!, request, { users: this.#users, leases }));
+  }
+
+  /** Returns a key of a lease that does not exist. */
+  async findOrphan(id: bigint): Promise<Uint8Array | undefined> {
+    if (this.#subject.rows.get('lease', leaseKey(id))) return undefined;
+    this.#keyByLease ??= new Map(
+      Array.from((await this.#applier()).keys.leased(), ([key, lease]) => [lease, key]),
+    );
+    const key = this.#keyByLease.get(id);
+    return key === undefined ? undefined : fromLatin1(key);
+  }
+
+  /** Returns whether an entry changes a key. `checks` selects what can refuse it. */
+  async writes(entry: WalEntry, checks: { alarms: boolean; auth: boolean }): Promise<boolean> {
+    const applier = await this.#applier();
+    const request = v3RequestOf(entry)!;
+    if (checks.alarms && !passes(() => this.#alarms.check(requestName(request)!, request))) return false;
+    if (checks.auth && !this.permits(request)) return false;
+    const { revision } = applier.keys;
+    applier.apply(entry, entry.at);
+    return applier.keys.revision > revision;
+  }
+
+  async #applier(): Promise<Applier> {
+    if (this.#unrestricted) return this.#unrestricted;
+    const { rows, pacer } = this.#subject;
+    const backend = new Overlay(rows);
+    for (const { key } of rows.scan('alarm')) backend.delete('alarm', key);
+    this.#unrestricted = new Applier(backend, await MvccStore.open(backend, pacer), { hasTerm: false });
+    this.#unrestricted.users.isEnabled = false;
+    return this.#unrestricted;
+  }
+}
+
+function passes(check: () => void): boolean {
+  try {
+    check();
+    return true;
+  } catch (error) {
+    if (!isRejection(error)) throw error;
+    return false;
+  }
+}
