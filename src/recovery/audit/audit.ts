@@ -21,13 +21,13 @@ import { isEdited } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AuditCase, RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
-import { auditEnd } from './end.ts';
+import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
 import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
 import { ACCOUNT_BUCKETS, type PlacedState, placeState } from '../../state/comparison.ts';
 import { auditValues } from './values.ts';
-import { type MemberWitness, Witnesses } from './witnesses.ts';
+import { Witnesses } from './witnesses.ts';
 
 /**
  * - `COMPLETE`: the cluster had this state, and acknowledged no write after it. With `--until`: the state at that point.
@@ -133,8 +133,12 @@ function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSo
 
 function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
   const members = witnesses.members.filter(({ wal }) => wal !== undefined);
-  if (schemaTraitsOf(result.schema).usesV2Store && members.length > 0 && !members.some(hasV2Store)) {
-    const message = `${members[0]!.name} has no usable .snap file, so any keys of the v2 API are lost`;
+  if (
+    schemaTraitsOf(result.schema).usesV2Store &&
+    members.length > 0 &&
+    !showsV2Store(witnesses, result.index)
+  ) {
+    const message = `${members[0]!.name} has no usable .snap file that its WAL continues, so any keys of the v2 API are lost`;
     losses.push({ kind: 'bucket', message });
   }
   for (const { name, wal, member } of witnesses.wals) {
@@ -143,14 +147,11 @@ function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
   }
 }
 
-/** Returns whether the files show the whole v2 store: from the first entry, or from a raft snapshot. */
-function hasV2Store({ snapDir, wal: own }: MemberWitness): boolean {
-  const { wal, isDamaged } = own!;
-  // Without damage, a gap comes from a snapshot of the leader, whose v2 store is only in its .snap file.
-  if ((isDamaged ? wal.spans()[0]?.firstIndex : wal.firstIndex) === 1) return true;
-  return readUsableSnaps(snapDir, { warn() {} }).snaps.some(
-    ({ store, index }) => store && index + 1 >= wal.firstIndex,
-  );
+/** Returns whether the files show the whole v2 store: a raft snapshot or the empty store, and all entries since. */
+function showsV2Store({ members, wals }: Witnesses, upTo: number): boolean {
+  const snaps = members.flatMap(({ snapDir }) => readUsableSnaps(snapDir, { warn() {} }).snaps);
+  const start = Math.max(0, ...snaps.map(({ store, index }) => (store ? index : 0)));
+  return lastWithoutGap(wals, start) >= Math.min(upTo, Math.max(...wals.map(({ wal }) => wal.lastIndex)));
 }
 
 function findV2Keys({

@@ -49,9 +49,10 @@ export interface AuditCase {
 /** Returns the first contradiction between a state and a WAL that holds its last entry. */
 export async function findContradiction(
   { rows, schema, index, term }: PlacedState,
-  { wal, name }: WalWitness,
+  { wal: whole, name }: WalWitness,
   pacer: Pacer,
 ): Promise<Finding | undefined> {
+  const wal = whole.around(index);
   const walTerm = wal.termAt(index);
   const last = wal.spans().at(-1);
   if (walTerm === undefined || !isCertainSpan(last!)) return undefined;

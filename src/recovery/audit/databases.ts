@@ -210,9 +210,12 @@ function placeDatabase(
     (damage === undefined || !(isProven || database.isOpen)) &&
     (index - result.index) * (revision - result.revision) < 0 &&
     !origin;
+  const hasLaterTerm =
+    damage === undefined && !origin && isOfLaterTerm({ index, term: schema?.term }, result);
   const isOtherHistory =
     isOtherCluster ||
     isRenumbered ||
+    hasLaterTerm ||
     (!database.isOpen && looksRestored(database) && isNeverRestored(audit) && !origin);
   // The WAL of its own directory explains a database whose records and consistent index do not fit.
   const isTied = database.member?.wal !== undefined && audit.ownWals.has(database.member.wal);
@@ -246,6 +249,12 @@ function isJudgedByWal({ origin, index, schema }: DatabaseWitness, { ownWals }: 
     wal.termAt(index) !== undefined && wal.termAt(index) === (schema?.term ?? wal.termAt(index));
   return startsHistory(origin) && [...ownWals].some(holds);
 }
+
+/** Returns whether a state has a later term than the result without a later entry. In one history, terms only grow. */
+const isOfLaterTerm = (
+  { index, term = 0 }: Pick<PlacedState, 'index' | 'term'>,
+  result: PlacedState,
+): boolean => index <= result.index && term > (result.term ?? Infinity);
 
 /** Returns whether a state has more revisions than entries, which only a restore causes. */
 const looksRestored = ({ revision, index }: { revision: number; index: number }): boolean =>
@@ -300,15 +309,23 @@ async function findAccessDifference(state: PlacedState, audit: AuditCase): Promi
   // etcd 3.4 can raise the auth revision of one member by applying an entry again.
   if (lead > 0 && (isAtResult || (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer))))
     return 'later users or roles';
-  if (!isAtResult) return undefined;
-  // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
-  const isOrdered =
-    state.index < result.index || (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0);
-  if (isOrdered || !shareMember(state.schema, result.schema) || (await hasSameAccess(state, audit)))
+  // Only a restore brings a removed member back.
+  const hasRemoved = ({ schema }: PlacedState, id: bigint): boolean => schema.removedMembers.includes(id);
+  const isUndone = result.schema.members.some(({ id }) => hasRemoved(state, id) && !hasRemoved(result, id));
+  if (isUndone && !isRestored(audit) && state.index <= result.index) return 'later members';
+  if (!isAtResult || !shareMember(state.schema, result.schema) || (await hasSameAccess(state, audit)))
     return undefined;
+  // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
+  if (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0) return undefined;
+  const isOrdered = state.index < result.index && !isOfLaterTerm(state, result);
   // The member may have been restored from this state, and have numbered its entries anew.
-  const restored = isRestored(audit) ? await deriveFrom(state, audit, { after: 0 }) : undefined;
-  return restored && (await hasSameAccess(restored, audit)) ? undefined : 'other leases, users or roles';
+  const starts = [...(isOrdered ? [state.index] : []), ...(isRestored(audit) ? [0] : [])];
+  let isExplained = false;
+  for (const after of starts) {
+    const derived = await deriveFrom(state, audit, { after });
+    isExplained ||= derived ? await hasSameAccess(derived, audit) : after > 0;
+  }
+  return isExplained ? undefined : 'other leases, users or roles';
 }
 
 /** Returns whether a lease has changed its TTL since an earlier state, although the WAL has not granted it again. */

@@ -56,7 +56,11 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
       isOpen && !isBoundedByWal(member) ? `the end of ${name} is unreadable` : [],
     ),
   ];
-  const isReached = intact.some(({ wal }) => wal.lastIndex >= result.index);
+  const isReached = intact.some(
+    ({ wal }) =>
+      wal.lastIndex >= result.index &&
+      (result.index <= wal.lastForcedIndex || (wal.termAt(result.index) ?? Infinity) >= (result.term ?? 0)),
+  );
   if (isReached && isProven) limits.push(...open);
   else open.forEach(later);
   const reachedIds = wals.flatMap(({ wal }) =>
@@ -206,7 +210,8 @@ function findTail(
         kind: 'later-writes',
         message: `entry ${span.lastIndex} of term ${lastTerm} replaces entries of the result`,
       };
-    if (lastTerm < term) continue;
+    // A later leader replaces only entries that are not committed.
+    if (lastTerm < term && span.commit <= index) continue;
     let upTo = span.lastIndex;
     while (upTo > Math.max(index, span.commit, span.firstIndex - 1) && isLackedByMajority(span, upTo)) upTo--;
     const count = countWrites(span.entries({ after: index, upTo }));
@@ -220,13 +225,15 @@ function findTail(
   return loss;
 }
 
+/** Returns the last entry up to which the WALs continue `index` without a gap. */
+export function lastWithoutGap(wals: readonly WalWitness[], index: number): number {
+  const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
+  return spans.reduce((at, span) => (span.firstIndex <= at + 1 ? Math.max(at, span.lastIndex) : at), index);
+}
+
 /** Returns a sentence if an entry after the result must have existed, but no WAL holds it. */
 function findGap(wals: readonly WalWitness[], { result, witnesses }: AuditCase): string | undefined {
-  const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
-  const reach = spans.reduce(
-    (at, span) => (span.firstIndex <= at + 1 ? Math.max(at, span.lastIndex) : at),
-    result.index,
-  );
+  const reach = lastWithoutGap(wals, result.index);
   const snapNames = witnesses.members.flatMap(({ snapDir, wal }) =>
     wal && !wals.includes(wal) ? [] : listNames(snapDir),
   );

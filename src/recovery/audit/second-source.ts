@@ -1,5 +1,5 @@
 /**
- * Derives the result again, from a backup or from the empty database. This is the second copy of the rows that no checksum
+ * Derives the result again, from another member, a backup or the empty database. This is the second copy of the rows that no checksum
  * covers: leases, users, roles, and the fields of a record besides its value.
  */
 import { fromLatin1 } from '../../bytes/memory/order.ts';
@@ -20,7 +20,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import type { AuditCase } from './case.ts';
+import { type AuditCase, findContradiction } from './case.ts';
 import {
   emptyState,
   isFromStart,
@@ -44,6 +44,20 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
       return reportAccess('the WAL', audit);
   }
+  // Each member has applied the entries on its own.
+  const peer = witnesses.databases.find(
+    ({ name, member, damage, index }) =>
+      name !== source.witness?.name &&
+      member?.wal &&
+      ownWals.has(member.wal) &&
+      !damage &&
+      index < result.index,
+  );
+  const peerState = peer && placeState(new BoltView(peer.source), peer.name);
+  if (peerState && !(await findContradiction(peerState, peer.member!.wal!, audit.pacer))) {
+    const derived = await deriveFrom(peerState, audit, { after: peer.index });
+    if (derived) await compareDerived(derived, peer.name, audit);
+  }
   const backups = witnesses.databases
     .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
     .toSorted((a, b) => a.revision - b.revision)
@@ -57,7 +71,7 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
       shareMember(state.schema, result.schema) &&
       wals.some((wal) => leadsTo(wal, lastWrites, state));
     const derived = isTied ? await deriveFrom(state, audit, { after: state.index }) : undefined;
-    if (derived?.revision === result.revision) return await compareDerived(derived, name, audit);
+    if (derived) return await compareDerived(derived, name, audit);
   }
   // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
   const newest = wals.some(({ isRestored }) => isRestored) ? backups.at(-1) : undefined;
@@ -73,7 +87,13 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
 
 async function compareDerived(derived: PlacedState, name: string, audit: AuditCase): Promise<void> {
   const { result, losses, keys, pacer, disk } = audit;
-  const conflicts = await findConflictingKeys(derived, result, { pacer, disk });
+  const [earlier, later] = derived.revision <= result.revision ? [derived, result] : [result, derived];
+  const conflicts = await findConflictingKeys(earlier, later, { pacer, disk });
+  if (derived.revision !== result.revision)
+    losses.push({
+      kind: 'entries',
+      message: `${name} with the WAL leads to revision ${derived.revision} instead`,
+    });
   for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
   if (conflicts.size > 0)
     losses.push({

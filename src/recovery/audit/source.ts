@@ -115,6 +115,8 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
             leadsTo(wal, lastWrites, source) ||
             (!isForeign && beginsAfterWrites(wal, source));
     if (isTied && !startsHistory(witness?.origin)) ownWals.add(one);
+    const termLoss = isOwn ? findTermConflict(source, one) : undefined;
+    if (termLoss) losses.push({ kind: 'unproven', message: `${witness!.name} ${termLoss}` });
     const found = witness && (isTied || !isForeign) && (await findContradiction(source, one, pacer));
     if (!found) continue;
     losses.push({
@@ -127,6 +129,13 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
   for (const { wal } of ownWals)
     for (const other of witnesses.wals)
       if (!ownWals.has(other) && compareWals(wal, other.wal) === 'same') ownWals.add(other);
+}
+
+/** A member applies only entries of its own WAL. Its term otherwise makes later entries look replaced. */
+function findTermConflict({ index, term }: PlacedState, { wal, name }: WalWitness): string | undefined {
+  if (term === undefined || index <= wal.lastForcedIndex) return undefined;
+  const fits = (wal.termAt(index) ?? term) === term && (wal.termAt(index + 1) ?? term) >= term;
+  return fits ? undefined : `has applied entry ${index} in term ${term}, which contradicts ${name}`;
 }
 
 /** Returns whether the WAL holds the last entry of a state, and no put up to there that its records could confirm. */
