@@ -102,9 +102,11 @@ async function candidateOf(
   tree: StateTree,
   readable: ReadableInputs,
 ): Promise<BaseCandidate> {
-  const { revision, compactRevision, schema } = tree;
+  const { revision, compactRevision } = tree;
   const isRestoredFrom = await isRestoreSource(database, tree, readable);
-  const point = isRestoredFrom ? { index: 0, term: undefined } : { index: tree.index!, term: schema.term };
+  const point = isRestoredFrom
+    ? { index: 0, term: undefined }
+    : { index: tree.index!, term: termOf(database, tree) };
   const state = { point, revision, compactRevision };
   const open = async (): Promise<RecoveryBase | undefined> => {
     if (!(await isUsable(database, tree, { ...readable, wals: isRestoredFrom ? [] : readable.wals })))
@@ -120,6 +122,19 @@ async function candidateOf(
     ownWal: ownWal?.termAt(point.index) === undefined ? undefined : ownWal,
     open: once(open),
   };
+}
+
+/** Returns the term of a tree's last entry. If the WAL of its directory leads to it, that term has a checksum. */
+function termOf(
+  { member }: InputDatabase,
+  { schema, index, source, revision }: StateTree,
+): number | undefined {
+  const { term } = schema;
+  const wal = member?.wal?.wal;
+  if (!wal || term === undefined || (wal.termAt(index!) ?? term) === term || index! <= wal.lastForcedIndex)
+    return term;
+  const isOnWal = leadsTo(wal, lastWritesOf(new BoltView(source), revision), { index, term: undefined });
+  return isOnWal ? wal.termAt(index!) : term;
 }
 
 function once<T>(run: () => Promise<T>): () => Promise<T> {
@@ -170,8 +185,9 @@ async function findWalContradiction(
   const other = wals.find((one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex);
   const findings: Finding[] = [];
   for (const witness of own && own.wal.spans().length <= 1 ? [own] : [own, other]) {
-    if (!witness?.wal.spans().slice(-1).every(isCertainSpan)) continue;
-    const subject = { file: database.name, rows: new BoltView(source), schema, wal: witness.wal, pacer };
+    const wal = witness?.wal.around(index);
+    if (!wal?.spans().slice(-1).every(isCertainSpan)) continue;
+    const subject = { file: database.name, rows: new BoltView(source), schema, wal, pacer };
     await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
   }
   for (const { where } of findings) if (where.key !== undefined) database.contradictedKeys.add(where.key);
@@ -250,7 +266,7 @@ async function compareRecords(
   return counts;
 }
 
-/** Returns whether the WAL's member was restored and has lost its database, and this backup is from before that. */
+/** Returns whether the WAL's member was restored from this backup or a later one, and has lost all records since. */
 async function isRestoreSource(
   { member, origin }: InputDatabase,
   { source, schema, revision }: StateTree,
@@ -258,7 +274,12 @@ async function isRestoreSource(
 ): Promise<boolean> {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
   const restored = wals.find((one) => one.wal.isRestored && one.wal.firstIndex === 1)?.wal;
-  if (member || !restored || databases.some((one) => one.member && one.live)) return false;
+  if (member || !restored) return false;
+  for (const { live } of databases.filter((one) => one.member && one.live)) {
+    const isPart = live!.isOpenEnded && live!.revision <= revision;
+    const views = [live!.source, source].map((file) => new BoltView(file));
+    if (!isPart || (await compareRecords(views[0]!, views[1]!, pacer)).different > 0) return false;
+  }
   // A backup that holds writes of the WAL is later than the restore.
   const isLater = async (): Promise<boolean> => {
     const entries = restored.entries({ after: 0, upTo: Infinity });

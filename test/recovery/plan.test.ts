@@ -1,6 +1,14 @@
 /** Inputs on which `recover` has once claimed too much, or has left data behind. */
 import assert from 'node:assert/strict';
-import { copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
@@ -9,6 +17,7 @@ import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import type { RecoverReport } from '../../src/ops/recover-summary.ts';
 import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
+import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { filesIn } from '../check/directories.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { mapSegment } from '../fuzz/log-map.ts';
@@ -422,4 +431,40 @@ test('prefers a backup of a later term to the tail that it has replaced', async 
   const inputs = [await leader.directory({ database, commit }), fileOf(t, await backupOf(other))];
   const { verdict, values } = await run(t, inputs, { keepsTail: true });
   assert.deepEqual([verdict, values.has('real'), values.has('ghost1')], ['CONSISTENT', true, false]);
+});
+
+test('applies the committed entries although the term of the database is too high', async (t) => {
+  const member = await memberWith(t, ...puts(5));
+  member.backend.put('meta', text('term'), encodeIndex(6));
+  const database = await member.commit();
+  member.apply(put('acknowledged'));
+  const { verdict, values } = await run(t, [await member.directory({ database, firstIndex: 4 })]);
+  assert.deepEqual([verdict, values.has('acknowledged')], ['PARTIAL', true]);
+});
+
+test('doubts a backup of a later term that has fewer entries', async (t) => {
+  const [old, forced] = [await memberWith(t, ...puts(3)), await memberWith(t, ...puts(3))];
+  old.apply(...['a', 'b', 'c'].map((name) => ({ authRoleAdd: { name } })));
+  forced.term++;
+  forced.apply({ authRoleAdd: { name: 'new' } });
+  const backup = fileOf(t, await backupOf(forced));
+  for (const other of [fileOf(t, await backupOf(old)), await old.directory({ firstIndex: 4 })])
+    assert.equal((await run(t, [other, backup])).verdict, 'PARTIAL');
+});
+
+test('applies no entry twice before a gap in the WAL', async (t) => {
+  const create = (key: string): Request => ({
+    txn: { ...swap(key, 'v', 0).txn, failure: [{ requestPut: put(`twice ${key}`).put }] },
+  });
+  const member = await memberWith(t, ...puts(3), create('a'), create('b'), put('last', 'in the database'));
+  member.backend.put('meta', text('consistent_index'), encodeIndex(member.lastIndex - 3));
+  const database = await member.commit();
+  member.apply(put('x'), put('lost'), put('y'), put('z'));
+  const dataDir = await member.directory({ database, firstIndex: 4, cuts: [10, 11] });
+  rmSync(join(walPath(dataDir), readdirSync(walPath(dataDir)).sort()[1]!));
+  const { values } = await run(t, [dataDir]);
+  assert.deepEqual(
+    [...values.keys()].filter((key) => key.startsWith('twice')),
+    [],
+  );
 });

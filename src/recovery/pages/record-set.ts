@@ -19,6 +19,8 @@ export interface RecordCoverage {
   compactRevision: number;
   /** A record that the source holds was still live at this revision. */
   survivedRevision: number;
+  /** Whether a stale page may hide records, although the ranges look complete. */
+  mayBeStale?: boolean;
 }
 
 /** Maximum number of coverages. `FoundRecord.holders` has one bit for each. */
@@ -49,7 +51,11 @@ export class RecordSet {
   }
 
   /** Adds the records of a tree's intact leaves. */
-  addTree(tree: StateTree, { records, holes, continuations, hasMisplacedPage = false }: TreeLeaves): void {
+  addTree(
+    tree: StateTree,
+    { records, holes, continuations, hasMisplacedPage = false }: TreeLeaves,
+    mayBeStale: boolean,
+  ): void {
     this.mayHaveStaleLeaf ||= hasMisplacedPage;
     this.continuations = this.continuations.concat(continuations);
     const { revision, compactRevision, finishedRevision } = tree;
@@ -59,6 +65,7 @@ export class RecordSet {
     this.addCovered(records, {
       ranges,
       compactRevision,
+      mayBeStale,
       survivedRevision: holes.length > 0 ? finishedRevision : compactRevision,
     });
   }
@@ -92,8 +99,19 @@ export class RecordSet {
   }
 
   /** Returns whether a compaction has deleted the record: a source lacks it, although that source is intact there. */
-  isCompacted({ main, holders }: FoundRecord): boolean {
-    return this.coverages.some(
+  isCompacted(record: FoundRecord): boolean {
+    return this.#lacking(record).some(
+      ({ compactRevision, mayBeStale }) => !mayBeStale || !this.hasSurvived(record, compactRevision),
+    );
+  }
+
+  /** Returns whether one source has kept the record in a compaction, and a damaged one has not. */
+  isDisputed(record: FoundRecord): boolean {
+    return this.#lacking(record).length > 0 && !this.isCompacted(record);
+  }
+
+  #lacking({ main, holders }: FoundRecord): RecordCoverage[] {
+    return this.coverages.filter(
       ({ ranges, compactRevision }, bit) =>
         main <= compactRevision && (holders & (1 << bit)) === 0 && includesRevision(ranges, main),
     );

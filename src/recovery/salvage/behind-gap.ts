@@ -7,7 +7,7 @@
  * one, and passes. A guard that names less is from a client that had missed a write, and fails.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
-import { countWrites, flatten, writeOf } from '../../check/agreement/writes.ts';
+import { countWrites, flatten, writeOf, v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
@@ -16,6 +16,8 @@ import {
   COMPARE_RESULT,
   COMPARE_TARGET,
   internalRaftRequest,
+  ALARM_ACTION,
+  type InternalRaftRequest,
 } from '../../format/proto/rpcpb.ts';
 import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
 import { voterIdsOf } from '../../member/membership.ts';
@@ -23,6 +25,8 @@ import { schemaOfView } from '../../member/schema-reader.ts';
 import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
+import { Users } from '../../store/apply/users.ts';
+import { type Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { TRAITS } from '../../store/versions.ts';
@@ -64,6 +68,7 @@ export async function replayBehindGap(
   if (countWrites(entries()) === 0) return undefined;
   const keys = await MvccStore.open(rows, pacer);
   keys.pending?.finish();
+  if (after !== point?.index) liftLaterRestrictions(rows, entries());
   const applier = new Applier(rows, keys, { hasTerm: TRAITS[version].storesTerm });
   const rules = { ...REPLAY_RULES[targetVersion], dropsTxnReads: true };
   const guards = new Guards(keys, after);
@@ -88,6 +93,27 @@ export async function replayBehindGap(
   return { after, upTo, missing, revision };
 }
 
+/** Undoes the alarms and the authentication that the entries turn on, so that the state accepts the writes before them. */
+function liftLaterRestrictions(rows: Overlay, entries: Iterable<WalEntry>): void {
+  let [hasAlarmEntry, hasAuthEntry] = [false, false];
+  for (const entry of entries) {
+    const { alarm, authEnable, authDisable } = decodedRequest(entry) ?? {};
+    if (alarm?.action === ALARM_ACTION.activate && !hasAlarmEntry)
+      for (const { key } of Array.from(rows.scan('alarm'))) rows.delete('alarm', key);
+    if (authEnable && !hasAuthEntry) new Users(rows).disable();
+    hasAlarmEntry ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
+    hasAuthEntry ||= (authEnable ?? authDisable) !== undefined;
+  }
+}
+
+function decodedRequest(entry: WalEntry): InternalRaftRequest | undefined {
+  try {
+    return v3RequestOf(entry);
+  } catch (error) {
+    return ignoreDamage(error);
+  }
+}
+
 /** Returns the entry in a form that does not depend on the effects of lost entries. */
 function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): WalEntry {
   const found = entry.type === ENTRY_TYPE.normal ? requestOf(entry.data, entry.at) : undefined;
@@ -107,12 +133,19 @@ function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): Wa
     });
     applier.apply({ ...entry, data });
   }
-  if (!request.txn) return entry;
-  const txn = {
+  const txn = request.txn && {
     ...request.txn,
     compare: request.txn.compare.map((one) => guards.translate(one, entry.index)),
   };
-  return { ...entry, data: internalRaftRequest.encode({ ...request, txn }) };
+  // The auth revision of the state is that of another time.
+  const header = request.header?.username
+    ? { ...request.header, authRevision: applier.users.revision }
+    : undefined;
+  if (!txn && !header) return entry;
+  return {
+    ...entry,
+    data: internalRaftRequest.encode({ ...request, ...(txn && { txn }), ...(header && { header }) }),
+  };
 }
 
 /** Translates the revisions that clients saw to those of the store. */

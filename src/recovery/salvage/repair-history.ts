@@ -121,6 +121,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     const isOld = record.main <= job.compactRevision;
     // A record that the compaction deleted shows that the earlier records of its key are obsolete too.
     if (set.isCompacted(record)) view.isTombstone = true;
+    else if (isOld && set.isDisputed(record)) record.doubt = 'conflict';
     // A stale or damaged page must not override a record that is known to have survived the compaction.
     if (isOld && id !== -1 && !set.mayHaveStaleLeaf && !hasSurvived(record) && hasSurvived(newest[id]!)) {
       ids[at] = -1;

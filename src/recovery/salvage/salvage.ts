@@ -10,7 +10,7 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import { affectedBy } from '../../errors.ts';
 import type { PagedFile } from '../../format/bolt/page-scan.ts';
 import type { EntryRange } from '../../member/effective-wal.ts';
-import { canFollow, findAnchors, type Anchor } from '../../state/rebuild/anchors.ts';
+import { canFollow, findAnchors, type Anchor, anchorBefore } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -185,7 +185,7 @@ async function collect(
     for (const tree of trees.slice(0, trees[0]?.index === undefined && database.older ? 2 : 1)) {
       const cached = tree === trees[0] ? known : undefined;
       const leaves = cached ?? (await readLeaves(tree, database.newOrigin(by), usedPages, pacer));
-      set.addTree(tree, leaves);
+      set.addTree(tree, leaves, database.damage !== undefined);
       hasSkippedPage ||= leaves.hasSkippedPage;
     }
     files.push({ database, paged, usedPages, trees });
@@ -297,6 +297,9 @@ async function fillFromWal(
     ...allAnchors.filter((anchor) => anchor.index <= index && end.every((last) => canFollow(anchor, last))),
     ...end,
   ];
+  const [hole] = lostRevisions(set.records, compactRevision, anchors[0]?.revision ?? 0);
+  if (hole)
+    anchors.unshift(...anchorBefore(anchors[0]!, hole.first - 1, wal.entriesIn(0, anchors[0]!.index)));
   const unknown = unknownRevisions(set, compactRevision, []);
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added: FoundRecord[] = [];

@@ -4,7 +4,7 @@
  */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { flatten } from '../../check/agreement/writes.ts';
+import { flatten, mustWrite } from '../../check/agreement/writes.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
@@ -53,6 +53,24 @@ export async function findAnchors(
   );
   const anchors = Array.from(revisions, ([index, revision]) => ({ index, revision }));
   return consistentAnchors(anchors.filter(({ revision }) => revision !== AMBIGUOUS));
+}
+
+/**
+ * Counts back from the first anchor, over the entries that always write, down to `revisionMin`. Returns the anchor that it
+ * reaches, if any. `entries` end at the first anchor.
+ */
+export function anchorBefore(first: Anchor, revisionMin: number, entries: Iterable<WalEntry>): Anchor[] {
+  let writeIndexes: number[] = [];
+  let previous = 0;
+  for (const entry of entries) {
+    const op = writeIn(entry);
+    const isUncertain = op !== undefined && !mustWrite(op) && entry.index !== first.index;
+    if (entry.index !== previous + 1 || isUncertain) writeIndexes = [];
+    if (op && !isUncertain) writeIndexes.push(entry.index);
+    previous = entry.index;
+  }
+  const count = Math.min(writeIndexes.length, first.revision - revisionMin);
+  return count > 0 ? [{ index: writeIndexes.at(-count)! - 1, revision: first.revision - count }] : [];
 }
 
 function hashOfPut(key: Uint8Array, value: Uint8Array): number {
