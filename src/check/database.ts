@@ -36,6 +36,8 @@ export interface DatabaseWalk {
   recordCount: number;
   /** Layers that could not be fully checked because of damaged pages. */
   incomplete: Set<'content' | 'schema'>;
+  /** The buckets that have lost a page. */
+  lostBuckets: Set<string>;
 }
 
 interface LeafHandler {
@@ -81,7 +83,16 @@ export async function walkDatabase(
   const history = sinks.content ? new HistoryCheck(bolt, marks) : undefined;
   const leases = new LeaseIdSet();
   const incomplete: DatabaseWalk['incomplete'] = new Set();
-  const walk: DatabaseWalk = { bolt, history, marks, rows: new Map(), leases, recordCount: 0, incomplete };
+  const walk: DatabaseWalk = {
+    bolt,
+    history,
+    marks,
+    rows: new Map(),
+    leases,
+    recordCount: 0,
+    incomplete,
+    lostBuckets: new Set(),
+  };
 
   follower?.begin(bolt);
   let pagesDone = 0;
@@ -105,7 +116,9 @@ export async function walkDatabase(
       if (pacer.isDue()) await pacer.yieldIfDue(pagesDone * bolt.live.pageSize, bolt.sizeBytes);
     }
     if (leaves.lostPageCount > lost) handler.lost?.();
-    if (leaves.lostPageCount > 0) incomplete.add(bucket.label === 'key' ? 'content' : 'schema');
+    if (leaves.lostPageCount === 0) continue;
+    incomplete.add(bucket.label === 'key' ? 'content' : 'schema');
+    walk.lostBuckets.add(bucket.label);
   }
   if (bolt.isRootLost) incomplete.add('content').add('schema');
   if (!skipsRecords) checkFreelist(bolt);

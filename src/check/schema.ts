@@ -61,19 +61,17 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   const older = unsupportedVersionOf(state, undefined);
   if (older !== undefined && !walk.incomplete.has('schema')) sink(olderVersionFinding(older, file));
   checkBuckets(walk, report);
-  // These checks take a row that was not read for one that does not exist.
-  const isWhole = !walk.incomplete.has('schema');
-  if (isWhole) {
-    checkMeta(walk, state, report);
-    checkMembership(state, report);
-    checkVoters(state, report);
-    checkVersions(state, report);
-  }
+  // A row that was not read must not be reported as one that does not exist.
+  const isRead = (...buckets: BucketName[]): boolean => buckets.every((name) => !walk.lostBuckets.has(name));
+  if (isRead('meta')) checkMeta(walk, state, report);
+  if (isRead('members')) checkMembership(state, report);
+  if (isRead('members')) checkVoters(state, report);
+  if (isRead('meta', 'cluster')) checkVersions(state, report);
   checkCluster(state, report);
-  if (isWhole) checkAuth(walk, state, report);
+  if (isRead('authUsers', 'authRoles')) checkAuth(walk, state, report);
   checkMessages(walk, report);
   checkMarks(walk, report);
-  if (isWhole) checkKeyLeases(walk, report);
+  if (isRead('lease')) checkKeyLeases(walk, report);
   return state;
 }
 

@@ -119,5 +119,6 @@ function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
   if (end.offset === 0) return 'has an empty last segment';
   if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
   if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
-  return end.isTruncated && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
+  const isCut = end.isTruncated || (end.verdict === 'torn' && sizeBytes < end.offset + END_PROBE_BYTES);
+  return isCut && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
 }

@@ -105,8 +105,11 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   rows.put('meta', Buffer.from('consistent_index'), encodeIndex(historyEnd.index ?? trees[0]?.index ?? 1));
   const term = historyEnd.index === trees[0]?.index ? trees[0]?.schema.term : undefined;
   const walTerm = job.wal.termAt(historyEnd.index ?? 0);
-  if (TRAITS[version].storesTerm && term === undefined && (walTerm || !rows.get('meta', Buffer.from('term'))))
-    rows.put('meta', Buffer.from('term'), encodeIndex(walTerm ?? 1));
+  if (
+    TRAITS[version].storesTerm &&
+    ((term === undefined && walTerm) || !rows.get('meta', Buffer.from('term')))
+  )
+    rows.put('meta', Buffer.from('term'), encodeIndex(walTerm || term || 1));
   const isCut = revision < historyEnd.revision;
   const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];
   if (repaired.compactRevision > compactRevision)
