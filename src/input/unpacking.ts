@@ -72,6 +72,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   const { disk, signal, progress } = context;
   const parts = readParts(path, {
     report: (finding) => damage.push(finding),
+    isWanted: (name) => contents.isWanted(name),
     onDirectory: (name) => void directories.add(name),
     input: await openStream?.(),
     limits,
@@ -94,39 +95,22 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   } catch (error) {
     keep(error);
   }
-  const isAll = inner === '';
   const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
   const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
-  // If the user requested a path inside the archive, findings about skipped entries are not treated as errors here.
+  const unsupported = damage.find(({ code, affects }) => code === 'bundle.entry' && affects === 'format');
   if (writer.count === 0) {
-    const relevant = damage.filter(({ code }) => isAll || code !== 'bundle.entry');
-    const skipped = relevant.find(({ code, severity }) => code === 'bundle.entry' && severity !== 'note');
+    const relevant = damage.filter(({ code }) => code !== 'bundle.entry');
     assertSound(
-      relevant.flatMap((finding) =>
-        finding.code === 'bundle.entry' ? [] : { hint: UNPACK_HINT, ...finding },
-      ),
+      relevant.map((finding) => ({ hint: UNPACK_HINT, ...finding })),
       path,
     );
-    if (skipped) throw unsupportedEntry(skipped);
   }
+  if (unsupported) throw unsupportedEntry(unsupported);
   const name = chosen(contents, packed, writer.count);
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   const place = join(directory, name);
-  const isFile = statSync(place).isFile();
   // The layout matters too: etcd exits at an empty `proxy`, and commands warn about the WAL beside a database.
   for (const one of directories) makeUnlessTaken(join(directory, one));
-  // If a single file was selected, a skipped entry matters only if it collides with that file, or may be another database.
-  const counted = damage.filter(
-    ({ code, where, affects }) =>
-      !isFile ||
-      (isAll && (manifest || affects === 'format')) ||
-      code !== 'bundle.entry' ||
-      where.field === name,
-  );
-  const unsupported = counted.find(
-    (finding) => finding.code === 'bundle.entry' && finding.affects === 'format',
-  );
-  if (unsupported) throw unsupportedEntry(unsupported);
   const rest = contents.pathWithin(name);
   if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
   return {
@@ -134,7 +118,7 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     address: join(packed.address, name),
     rest,
     sizeBytes: writer.sizeBytes,
-    damage: counted,
+    damage,
     manifest,
   };
 }
@@ -170,22 +154,26 @@ async function checkSelection(
   // Unpacking stops at a second database, so the parts are incomplete.
   if (contents.isAmbiguous) return undefined;
   const [selected] = contents.choices;
-  const [prefix] = writer.manifests
-    .map((name) => name.slice(0, -MANIFEST_NAME.length))
-    .filter((one) => selected === undefined || `${selected}/`.startsWith(one))
-    .sort((a, b) => b.length - a.length);
-  if (prefix === undefined) return undefined;
-  const below = [...writer.sizes].filter(
-    ([name]) => name.startsWith(prefix) && basename(name) !== MANIFEST_NAME,
-  );
-  const parts = {
-    origin: packed.path,
-    directory: join(packed.directory, prefix),
-    isWanted: (name: string) => contents.isWanted(prefix + name),
-    sizes: new Map(below.map(([name, size]) => [name.slice(prefix.length), size])),
-    isWhole,
-  } as const;
-  const manifest = await checkBundle(parts, sink, signal);
+  const prefixes = writer.manifests.map((name) => name.slice(0, -MANIFEST_NAME.length));
+  const isAround = (prefix: string): boolean => selected === undefined || `${selected}/`.startsWith(prefix);
+  const [nearest] = prefixes.filter(isAround).sort((a, b) => b.length - a.length);
+  const check = (prefix: string): Promise<Manifest | undefined> => {
+    const below = [...writer.sizes].filter(
+      ([name]) => name.startsWith(prefix) && basename(name) !== MANIFEST_NAME,
+    );
+    const parts = {
+      origin: packed.path,
+      directory: join(packed.directory, prefix),
+      isWanted: (name: string) => contents.isWanted(prefix + name),
+      sizes: new Map(below.map(([name, size]) => [name.slice(prefix.length), size])),
+      isWhole,
+    };
+    return checkBundle(parts, sink, signal);
+  };
+  // A bundle that has lost its database is not among the choices.
+  for (const prefix of prefixes)
+    if (!isAround(prefix) && contents.isWanted(prefix + MANIFEST_NAME)) await check(prefix);
+  const manifest = nearest === undefined ? undefined : await check(nearest);
   contents.isBareDatabase = manifest?.kind === 'database';
   return manifest;
 }

@@ -54,8 +54,8 @@ for (const [name, entry] of Object.entries<Entry>({
       ['snapshot', 'restore', '--dry-run'],
     ]) {
       const { exitCode, stdout, stderr } = runProgram([...args, path]);
-      // A compressed file is intact, and only etcdkit cannot unpack it beside the other.
-      assert.ok((entry.name.endsWith('.gz') ? [1, 5] : [3]).includes(exitCode!), args.join(' '));
+      // The entry is intact, and only etcdkit cannot unpack it beside the other.
+      assert.equal(exitCode, args[1] === 'verify' ? 1 : 5, args.join(' '));
       assert.match(stdout + stderr, /is left out/);
     }
   });

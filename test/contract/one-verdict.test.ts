@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
@@ -128,4 +128,24 @@ test('invents no status of authentication if its bucket is unreadable', (t) => {
   const damaged = content.replaceAll(`auth${'\0'.repeat(24)}\x02`, `auth${'\0'.repeat(24)}\x42`);
   const { stdout } = runProgram(['auth', 'ls', writeBackup(t, Buffer.from(damaged, 'latin1'))]);
   assert.match(stdout, /^Authentication Status: unknown\nAuthRevision: unknown\n/);
+});
+
+test('does not call an archive damaged for an entry that it declines', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  for (const name of ['README', 'readme', 'mnt\\x2detcd.mount']) writeFileSync(join(dataDir, name), 'text');
+  assert.deepEqual(exitCodesOf(['verify', packed(t, dataDir)]), [0]);
+  renameSync(join(dataDir, 'member', 'wal'), join(dataDir, 'wal'));
+  symlinkSync('../wal', join(dataDir, 'member', 'wal'));
+  assert.deepEqual(exitCodesOf(['verify', dataDir], ['verify', packed(t, dataDir)]), [0, 1]);
+});
+
+test('reports a bundle without its database beside an intact one', (t) => {
+  const [folder, bundle] = [scratch(t), join(scratch(t), 'bundle.tar')];
+  runProgram(['bundle', 'create', fixture('snap/snap-3.6.db'), '-o', bundle]);
+  for (const [day, ...names] of [['mon'], ['tue', 'manifest.json']]) {
+    mkdirSync(join(folder, day!));
+    execFileSync('tar', ['-xf', bundle, '-C', join(folder, day!), ...names]);
+  }
+  const archive = packed(t, folder);
+  assert.deepEqual(exitCodesOf(['verify', archive], ['verify', `${archive}/mon`]), [3, 0]);
 });

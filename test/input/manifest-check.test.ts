@@ -214,7 +214,7 @@ test('reports several databases and nested archives', async (t) => {
   const text = { name: 'etcd.log.gz', bytes: gzipSync('anything') };
   assert.deepEqual(await judge([{ name: 'b', bytes }, text]), ['GOOD', 'backup']);
   const besides = [{ name: 'latest\\', bytes }];
-  assert.deepEqual(await judge([{ name: 'b', bytes }, ...besides]), ['GOOD', 'backup']);
+  assert.deepEqual(await judge([{ name: 'b', bytes }, ...besides]), ['UNCHECKED', 'unknown', 'bundle.entry']);
   const nested = async (entries: Entry[]): Promise<string[]> =>
     judge([{ name: 'x.tar.gz', bytes: await tarGz(entries) }]);
   assert.deepEqual(await nested(backups), several);

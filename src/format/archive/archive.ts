@@ -31,7 +31,7 @@ const DEFAULT_LIMITS: ArchiveLimits = { sizeBytesMax: 256 * 2 ** 30, ratioMax: 2
 const RATIO_FREE_BYTES = 2 ** 30;
 
 /** Names of files that are certainly not data of etcd. */
-const TEXT_NAME = /\.(?:json|log|txt|ya?ml)$/;
+const TEXT_NAME = /\.(?:json|log|md|mount|service|txt|ya?ml)$|(?:^|\/)readme$/i;
 const NAME_SHOWN_MAX = 200;
 const quoteName = (name: string): string => JSON.stringify(name.slice(0, NAME_SHOWN_MAX));
 
@@ -47,6 +47,7 @@ export class Archive {
   /** Offset of the most recent chunk in the compressed input. Undefined if the input is not compressed. */
   packedOffset: number | undefined;
   readonly #names = new EntryNames();
+  readonly #isWanted: ((name: string) => boolean) | undefined;
   #unpackedBytes = 0;
   #entryCount = 0;
 
@@ -56,10 +57,12 @@ export class Archive {
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
     onDirectory?: Archive['onDirectory'];
+    isWanted?: ((name: string) => boolean) | undefined;
   }) {
     this.file = options.file;
     this.report = options.report;
     this.onDirectory = options.onDirectory;
+    this.#isWanted = options.isWanted;
     this.sizeBytes = options.sizeBytes;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
   }
@@ -155,9 +158,7 @@ export class Archive {
     const entryName = normalName(name);
     const isRepeated = this.#names.has(entryName);
     const problem = this.#names.add({ entryName, partName });
-    // `x` and `x.gz` are both intact, and collide only here.
-    const isRenamed = partName !== entryName || this.#names.has(`${entryName}.gz`);
-    if (problem !== undefined) this.leaveOut(name, problem, where, isRenamed ? 'unsupported' : undefined);
+    if (problem !== undefined) this.leaveOut(name, problem, where);
     else if (isRepeated) {
       const message = `${quoteName(name)} occurs again; the later entry is used`;
       this.note({ code: 'bundle.entry', severity: 'note', message, where: { ...where, field: partName } });
@@ -171,19 +172,20 @@ export class Archive {
   }
 
   /**
-   * Reports an entry that is skipped. If it collides with an earlier part, `where.field` names that part. A link is
-   * harmless unless it stands for a file of a member. An `unsupported` entry is intact, and another tool can read it.
+   * Reports an entry that is skipped. That is never damage, because another tool can read the entry. If it may be data,
+   * the archive is unsupported. A link or a device is data only under the name of a member's file. If the entry collides
+   * with an earlier part, `where.field` names that part.
    */
-  leaveOut(name: string, problem: string, where: Where, kind?: 'link' | 'unsupported'): void {
+  leaveOut(name: string, problem: string, where: Where, { isLink = false } = {}): void {
     const entryName = normalName(name);
+    if (this.#isWanted?.(entryName) === false) return;
     const field = this.#names.collisionOf(entryName) ?? this.#names.collisionOf(nameWithin(entryName));
     const mayBeData =
-      kindOfPath(entryName) !== 'foreign' || (kind === 'unsupported' && !TEXT_NAME.test(entryName));
-    const isHarmless = kind !== undefined && field === undefined && !mayBeData;
+      kindOfPath(entryName) !== 'foreign' || ((!isLink || field !== undefined) && !TEXT_NAME.test(entryName));
     this.note({
       code: 'bundle.entry',
-      severity: isHarmless ? 'note' : 'lossy',
-      ...(kind === 'unsupported' && !isHarmless && { affects: 'format' }),
+      severity: mayBeData ? 'lossy' : 'note',
+      ...(mayBeData && { affects: 'format' }),
       message: `${quoteName(name)} is left out: ${problem}`,
       where: field === undefined ? where : { ...where, field },
     });

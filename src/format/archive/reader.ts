@@ -33,6 +33,8 @@ export interface ReadPartsOptions {
    * trailing data.
    */
   report: FindingSink;
+  /** Selects the skipped entries that are reported. Defaults to all. */
+  isWanted?: ((name: string) => boolean) | undefined;
   /** Receives the name of each directory entry. */
   onDirectory?: ((name: string) => void) | undefined;
   limits?: Partial<ArchiveLimits> | undefined;
@@ -57,6 +59,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     report: options.report,
     limits: options.limits,
     onDirectory: options.onDirectory,
+    isWanted: options.isWanted,
   });
   const input = new ChunkReader(
     archive.limited(source ? extentChunks(source, options) : (options.input ?? stdinChunks(options))),

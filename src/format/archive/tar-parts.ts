@@ -1,5 +1,4 @@
 /** Reads a tar archive. Entries other than regular files with safe names are reported and skipped. */
-import { kindOfPath } from '../datadir.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import { normalName, problemOfName } from './entry-name.ts';
@@ -24,7 +23,7 @@ export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGene
     const refusal = isIgnored ? undefined : problemOf(entry);
     const isPart = refusal === undefined && FILE_TYPES.has(entry.type ?? '');
     const part = isPart ? await partWithin(content, { input, archive }) : undefined;
-    if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where, kindOf(entry));
+    if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where, { isLink: holdsNoData(entry) });
     else if (entry.type === 'directory') archive.onDirectory?.(name);
     else if (part && archive.admit({ name: entry.name, partName: part.name }, where)) yield part;
     await content.passOver();
@@ -34,6 +33,8 @@ export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGene
 }
 
 const FILE_TYPES = new Set(['file', 'contiguous-file']);
+const SPECIAL_TYPES = new Set(['link', 'symlink', 'fifo', 'character-device', 'block-device']);
+const MEMBER_PART = /(?:^|\/)(?:member|snap|wal)$/;
 
 /** Returns the reason why an entry must be skipped, or undefined if it can be read. */
 function problemOf(entry: TarEntry): string | undefined {
@@ -45,11 +46,10 @@ function problemOf(entry: TarEntry): string | undefined {
   return normalName(entry.name) === '' ? 'it has no name' : undefined;
 }
 
-function kindOf({ name, type, isSparse }: TarEntry): 'link' | 'unsupported' | undefined {
-  if (problemOfName(name)) return undefined;
-  const isLinkedMemberFile = type === 'link' && kindOfPath(normalName(name)) !== 'foreign';
-  if (isSparse || isLinkedMemberFile) return 'unsupported';
-  return type === 'symlink' || type === 'link' ? 'link' : undefined;
+/** Returns whether an entry is a link or a device. A directory of a member may link to files of the same archive. */
+function holdsNoData({ name, type = '', linkName }: TarEntry): boolean {
+  const isInnerDirectory = MEMBER_PART.test(normalName(name)) && linkName?.startsWith('/') === false;
+  return SPECIAL_TYPES.has(type) && !isInnerDirectory && problemOfName(name) === undefined;
 }
 
 async function passPadding(input: ChunkReader, archive: Archive, { sizeBytes }: TarEntry): Promise<void> {

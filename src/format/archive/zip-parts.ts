@@ -59,8 +59,7 @@ export async function* zipParts(source: Extent, archive: Archive, pace: Pace): A
     );
     const refusal = problemOf(entry, name);
     const where = { offset: entry.relativeOffsetOfLocalHeader };
-    if (refusal !== undefined)
-      archive.leaveOut(name, refusal, where, isLink(entry, name) ? 'link' : undefined);
+    if (refusal !== undefined) archive.leaveOut(name, refusal, where, { isLink: isLink(entry, name) });
     else if (name.endsWith('/')) archive.onDirectory?.(normalName(name));
     else {
       const part = await partOf(entry, { name: normalName(name), zip, source, archive, pace });

@@ -76,7 +76,12 @@ test('skips and reports hostile entries', async (t) => {
     assert.equal(error, undefined, String(message));
     assert.deepEqual(parts, { good: Buffer.from('good'), last: Buffer.from('last') }, String(message));
     assert.equal(findings.length, 1, String(message));
-    assert.deepEqual([findings[0]!.code, findings[0]!.severity], ['bundle.entry', 'lossy']);
+    const { code, severity, affects } = findings[0]!;
+    const isDevice = /fifo|device/.test(findings[0]!.message);
+    assert.deepEqual(
+      [code, severity, affects],
+      ['bundle.entry', ...(isDevice ? ['note', undefined] : ['lossy', 'format'])],
+    );
     assert.match(findings[0]!.message, message);
     assert.equal(findings[0]!.where.offset, GOOD.length);
   }
