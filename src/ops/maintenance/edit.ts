@@ -146,7 +146,10 @@ async function editOpened(
       original.losses[0],
       `edit ${memberAround(input.path) ?? 'its data directory'}`,
     );
-  const changed = await change(original, options.changes, pacer);
+  const changed = await change(original, options.changes, {
+    ageSeconds: ageOf(input, original.newestPath),
+    pacer,
+  });
 
   const sizeBeforeBytes = original.source.size;
   const source = viewSource(original.rows, sizeBeforeBytes);
@@ -277,11 +280,21 @@ function assertNoLoss(code: ErrorCode, loss: string | undefined, remedy: string)
   if (loss !== undefined) throw new RefusedError(code, loss, { hint: `${remedy}, or pass --accept-loss` });
 }
 
+/** No etcd 3 has written a file before this time. Reproducible archives, such as bundles, give their files an earlier one. */
+const FIRST_RELEASE_MS = Date.UTC(2016, 0);
+
+/** Returns the seconds since the last write to the input, or undefined if its time is unknown. */
+function ageOf({ manifest, isUnpacked, archivePath }: OpenedInput, newestPath: string): number | undefined {
+  const isStream = isUnpacked && archivePath === undefined;
+  const timeMs = manifest ? Date.parse(manifest.takenAt) : isStream ? 0 : statSync(newestPath).mtimeMs;
+  return timeMs > FIRST_RELEASE_MS ? (Date.now() - timeMs) / 1000 : undefined;
+}
+
 /** Makes the changes in memory, and adds the origin record. */
 async function change(
-  { rows, source, newestPath, losses, notes }: Original,
+  { rows, source, losses, notes }: Original,
   wanted: EditChanges,
-  pacer: Pacer,
+  { ageSeconds, pacer }: { ageSeconds: number | undefined; pacer: Pacer },
 ): Promise<
   Pick<EditReport, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'appliedIndex' | 'revision'>
 > {
@@ -296,7 +309,6 @@ async function change(
     deletedCount += deletions.length;
     deletedKeys.push(...deletions.slice(0, DELETED_KEYS_SHOWN - deletedKeys.length).map(({ key }) => key));
   };
-  const ageSeconds = (Date.now() - statSync(newestPath).mtimeMs) / 1000;
   const changes = makeChanges(wanted, { applier, rows, ageSeconds });
 
   const { revision } = keys;

@@ -120,6 +120,12 @@ describe('edit of a backup', () => {
       const { output } = await editFile(t, { revokeLeases: ['expired'] }, file);
       assert.equal(rowsIn(output, 'lease').length, leaseCount);
     }
+    // The files of a bundle have this time.
+    utimesSync(file, new Date('1980-01-01'), new Date('1980-01-01'));
+    await assert.rejects(
+      editFile(t, { revokeLeases: ['expired'] }, file),
+      /time of the last write is unknown/,
+    );
   });
 
   test('disables authentication and keeps the users', async (t) => {

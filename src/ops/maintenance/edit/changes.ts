@@ -27,8 +27,8 @@ export interface EditChanges {
 export interface EditedState {
   applier: Applier;
   rows: Backend;
-  /** Seconds since the last write to the input. */
-  ageSeconds: number;
+  /** Seconds since the last write to the input. Undefined if that time is unknown. */
+  ageSeconds: number | undefined;
 }
 
 /** etcd's default for `--bcrypt-cost`, as bcrypt writes it. */
@@ -69,10 +69,19 @@ function revoke(id: bigint, { applier: { leases, keys } }: EditedState): string 
 }
 
 function revokeExpired(state: EditedState): string[] {
-  const { leases } = state.applier;
+  const { applier, ageSeconds } = state;
+  if (ageSeconds === undefined)
+    throw new ToolError(
+      'edit.rejected',
+      'cannot find the expired leases: the time of the last write is unknown',
+      {
+        hint: 'pass the ids of the leases; etcdkit lease ls lists them',
+      },
+    );
+  const { leases } = applier;
   const expired = leases
     .list()
-    .filter((id) => (leases.get(id)!.remainingTtl || leases.get(id)!.ttl) <= state.ageSeconds);
+    .filter((id) => (leases.get(id)!.remainingTtl || leases.get(id)!.ttl) <= ageSeconds);
   return expired.length > 0
     ? expired.map((id) => revoke(id, state))
     : ['no lease has expired since the last write'];
