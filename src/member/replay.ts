@@ -118,7 +118,8 @@ export async function replayEntries(
       counts.set(what, (counts.get(what) ?? 0) + 1);
       if (rejection && !READ_ONLY_REQUESTS.includes(what))
         rejected.push({ index, what, reason: rejection.message });
-      if (isDisputed) disputed.push({ index, what, reason: rejection?.message ?? UNORDERED });
+      if (isDisputed && !READ_ONLY_REQUESTS.includes(what))
+        disputed.push({ index, what, reason: rejection?.message ?? UNORDERED });
       if (bypassed && !READ_ONLY_REQUESTS.includes(what))
         ambiguous.push({ index, what, reason: bypassed.message });
     } catch (error) {

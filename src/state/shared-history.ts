@@ -8,7 +8,7 @@ import { canProduce, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
 import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
-import type { RequestOp } from '../format/proto/rpcpb.ts';
+import type { InternalRaftRequest, RequestOp } from '../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntrySpan, WalEntry } from '../member/effective-wal.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { encodeRevision, REVISION_SIZE } from '../store/mvcc/record.ts';
@@ -120,8 +120,13 @@ export function hasWritten(entries: Iterable<WalEntry>, rows: readonly Pair[]): 
 
 /** Returns the operation of an entry that can change keys. An entry that does not decode has none. */
 export function writeIn(entry: WalEntry): RequestOp | undefined {
+  return writeOf(requestIn(entry));
+}
+
+/** Returns the v3 request of an entry. An entry that does not decode has none. */
+export function requestIn(entry: WalEntry): InternalRaftRequest | undefined {
   try {
-    return writeOf(v3RequestOf(entry));
+    return v3RequestOf(entry);
   } catch (error) {
     return ignoreDamage(error);
   }

@@ -212,9 +212,15 @@ class LiveValues {
       damage === 'bit' &&
       put.value.length >= UNIQUE_BYTES &&
       fitsRecord({ put, op: write.op }, { lease: change.lease, createRevision, modRevision });
-    const hasLostLease =
-      part === 'lease' && change.lease !== 0n && !this.#subject.rows.get('lease', leaseKey(change.lease));
-    if (damage === 'zeros' || isFlipped || hasLostLease) this.#set(ALTERED);
+    const exists = (lease: bigint): boolean => this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
+    const hasWrongLease =
+      part === 'lease' &&
+      change.lease !== 0n &&
+      (!exists(change.lease) ||
+        (exists(put.lease) &&
+          damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit' &&
+          fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
+    if (damage === 'zeros' || isFlipped || hasWrongLease) this.#set(ALTERED);
     if (write.isCertain) this.#set(CONTRADICTED);
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)

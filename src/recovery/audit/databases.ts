@@ -9,7 +9,8 @@ import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Loss } from '../../state/losses.ts';
-import { endsInBump, lastWritesOf, leadsTo, shareMember } from '../../state/shared-history.ts';
+import { endsInBump, lastWritesOf, leadsTo, shareMember, requestIn } from '../../state/shared-history.ts';
+import { type BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -17,7 +18,7 @@ import { describeUnused, isEdited, startsHistory } from '../../store/schema/orig
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction } from './case.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
-import { isFromStart, type ProvenSource } from './source.ts';
+import { isFromStart, type ProvenSource, linkedEntries, linkEntries } from './source.ts';
 import {
   ACCOUNT_BUCKETS,
   findConflictingKeys,
@@ -316,7 +317,8 @@ async function findAccessDifference(state: PlacedState, audit: AuditCase): Promi
   if (!isAtResult || !shareMember(state.schema, result.schema) || (await hasSameAccess(state, audit)))
     return undefined;
   // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
-  if (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0) return undefined;
+  if (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0)
+    return hasLaterLeases(state, audit) ? 'later leases' : undefined;
   const isOrdered = state.index < result.index && !isOfLaterTerm(state, result);
   // The member may have been restored from this state, and have numbered its entries anew.
   const starts = [...(isOrdered ? [state.index] : []), ...(isRestored(audit) ? [0] : [])];
@@ -326,6 +328,25 @@ async function findAccessDifference(state: PlacedState, audit: AuditCase): Promi
     isExplained ||= derived ? await hasSameAccess(derived, audit) : after > 0;
   }
   return isExplained ? undefined : 'other leases, users or roles';
+}
+
+/** Returns whether the leases of a state differ from those of the result in a way that no later entry explains. */
+function hasLaterLeases({ rows, index }: PlacedState, audit: AuditCase): boolean {
+  const { result } = audit;
+  const idsOf = (view: BackendView): bigint[] =>
+    Array.from(view.scan('lease'), ({ value }) => leaseMessage.decode(value).id);
+  const [revoked, granted] = [new Set(idsOf(rows)), new Set(idsOf(result.rows))];
+  for (const id of revoked) if (granted.delete(id)) revoked.delete(id);
+  // A restore numbers the entries anew.
+  const after = isRestored(audit) ? 0 : index;
+  const links = linkEntries(after, result, audit);
+  if (!links) return after >= result.index && revoked.size + granted.size > 0;
+  for (const entry of linkedEntries(links)) {
+    const { leaseGrant, leaseRevoke } = requestIn(entry) ?? {};
+    if (leaseGrant) granted.delete(leaseGrant.id);
+    if (leaseRevoke) revoked.delete(leaseRevoke.id);
+  }
+  return revoked.size + granted.size > 0;
 }
 
 /** Returns whether a lease has changed its TTL since an earlier state, although the WAL has not granted it again. */
@@ -351,7 +372,10 @@ async function isRefutedByWal(
   const lastWrites = lastWritesOf(state.rows, state.revision);
   for (const one of ownWals) {
     const isTied = one === member?.wal || leadsTo(one.wal, lastWrites, state);
-    if (isTied && (await findContradiction(state, one, pacer))) return true;
+    const found = isTied ? await findContradiction(state, one, pacer) : undefined;
+    // etcd 3.4 can have changed its leases after the end of another copy of the WAL.
+    const mayBeLater = one !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;
+    if (found && !(mayBeLater && found.where.key === undefined)) return true;
   }
   return false;
 }

@@ -9,11 +9,13 @@ import { isForeignWal } from '../../check/agreement/position.ts';
 import { countWrites, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
+import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../../member/replay.ts';
-import { compareWals, lastWritesOf, leadsTo, writeIn } from '../../state/shared-history.ts';
+import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -270,6 +272,12 @@ async function replayAndCompare(
     (await MvccStore.open(rows, pacer)).pending?.finish();
     return await compare();
   }
+  const reapplied = findReappliedPut(links, source);
+  if (reapplied !== undefined) {
+    const message = `etcd may have rejected entry ${reapplied}, because etcd 3.4 stores leases and alarms ahead of its consistent index`;
+    audit.guessedIndex = reapplied;
+    return void losses.push({ kind: 'entries', message });
+  }
   let replayed = await replayLinks(links, source, audit, false);
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
@@ -282,6 +290,36 @@ async function replayAndCompare(
     return void losses.push({ kind: 'entries', message });
   }
   return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
+}
+
+/** Returns the index of a put that may succeed only because the source holds the effect of a later entry. */
+function findReappliedPut(
+  links: readonly EntryLink[],
+  { rows, schema, witness }: ProvenSource,
+): number | undefined {
+  if (!witness || schemaTraitsOf(schema).keepsBucketsCurrent) return undefined;
+  /** The first put with each lease, or 0 once an entry has granted or revoked it. */
+  const firstUses = new Map<bigint, number>();
+  let firstPut: number | undefined;
+  let mayHaveAlarm = schema.alarms.length > 0;
+  for (const entry of linkedEntries(links)) {
+    const op = writeIn(entry);
+    for (const { requestPut: put } of op ? flatten(op) : []) {
+      if (put) firstPut ??= entry.index;
+      if (put && !firstUses.has(put.lease)) firstUses.set(put.lease, entry.index);
+    }
+    const { leaseGrant, leaseRevoke, alarm } = requestIn(entry) ?? {};
+    const use = leaseGrant && firstUses.get(leaseGrant.id);
+    if (use && rows.get('lease', leaseKey(leaseGrant.id))) return use;
+    if (leaseGrant ?? leaseRevoke) firstUses.set((leaseGrant ?? leaseRevoke)!.id, 0);
+    if (alarm?.action === ALARM_ACTION.deactivate && !mayHaveAlarm && firstPut) return firstPut;
+    mayHaveAlarm ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
+  }
+  return undefined;
+}
+
+export function* linkedEntries(links: readonly EntryLink[]): Generator<WalEntry> {
+  for (const link of links) yield* link.span.entries(link);
 }
 
 /** Returns whether an undamaged later database has the revision that results if every doubtful request is rejected. */
@@ -303,9 +341,6 @@ export async function replayLinks(
 ): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {
   const rows = new Overlay(source.rows);
   const version = claim.targetVersion ?? dataVersionOf(source.schema, links[0]!.owner.wal);
-  function* entries(): Generator<WalEntry> {
-    for (const link of links) yield* link.span.entries(link);
-  }
   const { keepsHistory } = claim;
   const options = {
     version,
@@ -315,6 +350,6 @@ export async function replayLinks(
     passwordCost: THROWAWAY_PASSWORD_COST,
     pacer,
   };
-  const replay = await replayEntries(rows, entries, options).catch(ignoreDamage);
+  const replay = await replayEntries(rows, () => linkedEntries(links), options).catch(ignoreDamage);
   return replay && { ...replay, rows };
 }

@@ -7,7 +7,7 @@
  * one, and passes. A guard that names less is from a client that had missed a write, and fails.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
-import { countWrites, flatten, writeOf, v3RequestOf } from '../../check/agreement/writes.ts';
+import { countWrites, flatten, writeOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
@@ -17,12 +17,12 @@ import {
   COMPARE_TARGET,
   internalRaftRequest,
   ALARM_ACTION,
-  type InternalRaftRequest,
 } from '../../format/proto/rpcpb.ts';
 import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
 import { voterIdsOf } from '../../member/membership.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
+import { requestIn } from '../../state/shared-history.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { Users } from '../../store/apply/users.ts';
@@ -97,20 +97,12 @@ export async function replayBehindGap(
 function liftLaterRestrictions(rows: Overlay, entries: Iterable<WalEntry>): void {
   let [hasAlarmEntry, hasAuthEntry] = [false, false];
   for (const entry of entries) {
-    const { alarm, authEnable, authDisable } = decodedRequest(entry) ?? {};
+    const { alarm, authEnable, authDisable } = requestIn(entry) ?? {};
     if (alarm?.action === ALARM_ACTION.activate && !hasAlarmEntry)
       for (const { key } of Array.from(rows.scan('alarm'))) rows.delete('alarm', key);
     if (authEnable && !hasAuthEntry) new Users(rows).disable();
     hasAlarmEntry ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
     hasAuthEntry ||= (authEnable ?? authDisable) !== undefined;
-  }
-}
-
-function decodedRequest(entry: WalEntry): InternalRaftRequest | undefined {
-  try {
-    return v3RequestOf(entry);
-  } catch (error) {
-    return ignoreDamage(error);
   }
 }
 

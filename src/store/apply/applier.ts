@@ -138,6 +138,8 @@ export class Applier {
     const { authRoleGrantPermission: grant } = request;
     const isUncertain = grant !== undefined && this.users.isGrantUncertain(grant);
     const outcome = this.#requested(name, request, rules);
+    if (outcome.rejection && this.#mayHaveBypassed(name, request, rules))
+      return { ...outcome, isDisputed: true };
     if (isUncertain && !outcome.rejection) return { ...outcome, isDisputed: true };
     const { perm } = grant ?? {};
     if (outcome.rejection && rules.mayGrantEmptyRange && perm && !isPermissible(perm))
@@ -146,6 +148,14 @@ export class Applier {
       return outcome;
     const checked = asCheckedByEarlyReleases(rules.dropsTxnReads ? withoutReads(request.txn) : request.txn);
     return this.#passesChecks({ ...request, txn: checked }) ? { ...outcome, isDisputed: true } : outcome;
+  }
+
+  /** Returns whether an alarm from before the first entry lets a request pass, unless the member has restarted since. */
+  #mayHaveBypassed(name: RequestName, request: InternalRaftRequest, rules: ReplayRules): boolean {
+    if (!rules.alarmReplacesChecks || this.#alarms.lastRaised !== undefined) return false;
+    const passes = (onlyAlarm?: number): boolean =>
+      attempt(name, () => this.#check(name, request, onlyAlarm)).rejection === undefined;
+    return !passes() && this.alarms().some(({ alarm }) => passes(alarm));
   }
 
   #changed(change: ConfChange): Outcome {

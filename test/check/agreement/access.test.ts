@@ -143,3 +143,12 @@ test('accepts random requests of any user, wherever the WAL begins', async (t) =
     }
   }
 });
+
+test('reports a record whose lease differs in one bit from that of its put', async (t) => {
+  const member = await memberWithAccess(t);
+  member.apply(grant(6n));
+  member.misapply(put('leased', 'v', 6n), put('leased', 'v', 7n));
+  member.apply(...puts(3));
+  member.apply(compact(member.revision));
+  assert.match((await damageIn(member, 11)).join(), /"leased" at revision 5 differs from entry 12/);
+});

@@ -8,10 +8,11 @@ import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { filesIn } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
-import { put, remove } from '../../store/apply/state-machine.ts';
-import { sealed } from '../../store/database-builder.ts';
+import { grant, put, remove } from '../../store/apply/state-machine.ts';
+import { sealed, text } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -302,4 +303,40 @@ test('doubts a member whose users are later than those of a backup with a higher
   member.apply({ authRoleAdd: { name: 'new' } });
   const database = fileOf(t, await member.commit());
   await assertDoubted(/has later users or roles/, database, await backupOf(t, abandoned));
+});
+
+/** Returns the database as etcd 3.4 leaves it, whose consistent index stays at the last write of a key. */
+async function asOfEtcd34(member: SimulatedMember, index: number): Promise<Buffer> {
+  for (const name of ['storageVersion', 'term', 'confState']) member.backend.delete('meta', text(name));
+  member.backend.put('cluster', text('clusterVersion'), text('3.4.0'));
+  member.backend.put('meta', text('consistent_index'), encodeIndex(index));
+  return await member.commit();
+}
+
+describe('with the data of etcd 3.4', () => {
+  test('doubts a put that only the lease of a later entry lets pass', async (t) => {
+    const member = await branch(t, 'a', 3);
+    const index = member.lastIndex;
+    member.apply(put('ghost', 'v', 7n), grant(7n));
+    const database = await asOfEtcd34(member, index);
+    await assertDoubted(/may have rejected entry 16/, await member.directory({ database }));
+  });
+
+  test('doubts a member beside a backup with a lease that no entry explains', async (t) => {
+    const member = await branch(t, 'a', 3);
+    const index = member.lastIndex;
+    const old = await member.directory({ database: await asOfEtcd34(member, index) });
+    member.apply(grant(7n));
+    await assertDoubted(/has later leases/, old, fileOf(t, sealed(await asOfEtcd34(member, index))));
+  });
+
+  test('doubts a forbidden deletion while an alarm of the backup is active', async (t) => {
+    const member = await branch(t, 'a', 3);
+    member.apply({ authUserAdd: { name: 'root', options: { noPassword: true } } });
+    member.apply({ authUserGrantRole: { user: 'root', role: 'root' } }, { authEnable: {} });
+    member.apply({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.nospace } });
+    const database = await asOfEtcd34(member, member.lastIndex);
+    member.append(remove('fork1'));
+    await assertDoubted(/may have applied or rejected 1 request/, await member.directory({ database }));
+  });
 });
