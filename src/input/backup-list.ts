@@ -15,6 +15,8 @@ import { isLocalDirectory } from './operand.ts';
 export interface SkippedFile {
   path: string;
   reason: string;
+  /** Whether it is a data directory or a member directory. */
+  isMember?: true;
 }
 
 export interface BackupList {
@@ -54,7 +56,7 @@ export function listBackups(path: string): BackupList | undefined {
     const file = join(path, name);
     const reason = isDirectory(file) ? 'directory' : reasonToSkip(name);
     if (reason === undefined) list.paths.push(file);
-    else list.skipped.push({ path: file, reason });
+    else list.skipped.push({ path: file, reason, ...(isMemberDirectory(file) && { isMember: true }) });
   }
   return list;
 }
@@ -69,6 +71,9 @@ export function isRemoved(path: string): boolean {
     return false;
   }
 }
+
+const isMemberDirectory = (path: string): boolean =>
+  ['member', 'snap'].some((name) => isDirectory(join(path, name)));
 
 /** Returns whether a name occurs in a data directory, a member directory, a WAL or a LevelDB. */
 function isMemberEntry(name: string): boolean {

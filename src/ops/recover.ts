@@ -67,10 +67,16 @@ export async function recover(
     }
   }
   if (inputs.length === 0) throw [...unreadable.values()][0]!;
-  const skipped = lists
+  const unlisted = lists
     .flatMap((list) => list.skipped)
+    .filter(({ path }) => !paths.some((one) => resolve(one) === resolve(path)));
+  const members = unlisted.filter(({ isMember }) => isMember);
+  const skipped = unlisted
+    .filter((one) => !members.includes(one))
     .map(({ path, reason }) => `${path} is skipped: ${reason}`);
   const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
+  for (const { path } of members)
+    reasons.push(`${path} is a data directory, which must be passed on its own`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
     inputs.push(await openDamagedInput(options.walDir, {}, context));
   return await inputs.reduce(

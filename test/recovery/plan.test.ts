@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
@@ -467,4 +467,13 @@ test('applies no entry twice before a gap in the WAL', async (t) => {
     [...values.keys()].filter((key) => key.startsWith('twice')),
     [],
   );
+});
+
+test('does not claim the end beside a data directory that lies among the backups', async (t) => {
+  const member = await memberWith(t, put('k'));
+  const folder = dirname(fileOf(t, await backupOf(member)));
+  mkdirSync(join(folder, 'current', 'member'), { recursive: true });
+  const { verdict, limits } = await run(t, [await member.directory(), folder]);
+  assert.equal(verdict, 'CONSISTENT');
+  assert.match(limits.join(), /current is a data directory/);
 });

@@ -14,6 +14,7 @@ import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.t
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../../member/replay.ts';
+import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
@@ -42,6 +43,8 @@ export interface EntryLink extends EntryRange {
   owner: WalWitness;
 }
 
+/** Number of common writes that tie a backup to the WAL of a restored member. */
+const COMMON_WRITES_MIN = 16;
 const EMPTY_NAME = 'an empty database';
 const COMPARED_BUCKETS = ['key', 'members', ...ACCESS_BUCKETS] as const;
 
@@ -59,7 +62,8 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
   const obstacle = links
     ? findObstacle(links, source, audit)
     : 'no WAL that is provably of its history holds the entries without a gap';
-  const problem = obstacle ?? (await replayAndCompare(links!, source, audit));
+  const problem =
+    obstacle ?? (await findWeakTie(links!, source, audit)) ?? (await replayAndCompare(links!, source, audit));
   if (problem === undefined) return source;
   const message = `the result does not provably follow from ${witness?.name ?? EMPTY_NAME}: ${problem}`;
   return void audit.losses.push({ kind: 'unproven', message });
@@ -211,6 +215,19 @@ function findObstacle(
   if (!audit.claim.keepsTail) return `entry ${audit.result.index} is not known to be committed`;
   audit.limits.push('it includes entries that are not known to be committed');
   return undefined;
+}
+
+/** Two restores keep the ids and repeat the indexes, and an application repeats its first writes after each of them. */
+async function findWeakTie(
+  [first]: readonly EntryLink[],
+  { witness, rows, index }: ProvenSource,
+  { pacer }: AuditCase,
+): Promise<string | undefined> {
+  if (!witness || witness.member || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored)
+    return undefined;
+  const anchors = await findAnchors(rows, first.span.entries({ after: 0, upTo: index }), pacer);
+  if (anchors.length >= COMMON_WRITES_MIN) return undefined;
+  return `only ${plural(anchors.length, 'write')} of the WAL can show that both are from the same restore`;
 }
 
 /** Returns whether the last write of the link is committed, or is certain to be as soon as the cluster runs. */
