@@ -6,6 +6,7 @@ import { checkMetas } from '../format/bolt/meta.ts';
 import { receivedName } from '../format/snap/file.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { openDatabase } from '../store/database.ts';
+import type { SchemaState } from '../store/schema/state.ts';
 import { checkAgreement, viewForComparison } from './agreement.ts';
 import { checkSize, walkDatabase } from './database.ts';
 import { countsAsDamage } from './outcome.ts';
@@ -19,8 +20,8 @@ interface ReceivedDatabase {
   pacer: Pacer;
 }
 
-/** Returns the first reason why etcd cannot continue from the file, if any. Throws if the file is inaccessible. */
-export async function checkReceived(received: ReceivedDatabase): Promise<string | undefined> {
+/** Returns the schema, or the first reason why no etcd can continue from the file. Throws if it is inaccessible. */
+export async function checkReceived(received: ReceivedDatabase): Promise<SchemaState | string> {
   const { snapDir, index, wal, pacer } = received;
   const name = receivedName(index);
   const file = join(snapDir, name);
@@ -39,9 +40,10 @@ export async function checkReceived(received: ReceivedDatabase): Promise<string 
     if (!damage && consistentIndex < index)
       return `${name} only reaches entry ${consistentIndex}, but the snapshot is at ${index}`;
     if (!damage) await checkAgreement({ file, rows: viewForComparison(source), schema, wal, sink, pacer });
+    if (!damage) return schema;
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted' || isInaccessible(error)) throw error;
     sink(findingOf(error));
   }
-  return damage && `${name} is damaged: ${damage.message}`;
+  return `${name} is damaged: ${damage!.message}`;
 }

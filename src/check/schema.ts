@@ -267,8 +267,7 @@ function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void
 function checkMessages(walk: DatabaseWalk, report: Report): void {
   const isWhole = {
     authUsers: (value: Uint8Array): boolean => isCanonical(user, value),
-    authRoles: (value: Uint8Array): boolean =>
-      isCanonical(role, value) && role.decode(value).keyPermission.every(({ key }) => key.length > 0),
+    authRoles: (value: Uint8Array): boolean => isCanonical(role, value),
   };
   for (const [bucket, holds] of Object.entries(isWhole)) {
     for (const row of walk.rows.get(bucket) ?? []) {

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { ErrorCode, Severity } from '../errors.ts';
 import { isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
-import { isNewer, obstaclesAsIs } from '../member/upgrade.ts';
+import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
 import {
@@ -23,7 +23,7 @@ export async function judgeStart(
   scan: WalScan,
   state: SchemaState,
   found: Found,
-  checkReceived: (index: number) => Promise<string | undefined>,
+  checkReceived: (index: number) => Promise<SchemaState | string>,
 ): Promise<StartReport[]> {
   if (!scan.isWhole) {
     const obstacle = 'the WAL is damaged before its end';
@@ -31,7 +31,7 @@ export async function judgeStart(
     return VERSIONS.map((version) => ({ version, obstacle }));
   }
   const member = memberStateOf(state, scan.wal, scan);
-  const received = new Map<number, string | undefined>();
+  const received = new Map<number, SchemaState | string>();
   for (const start of new Set(VERSIONS.map((version) => startIndex(version, member)))) {
     const isReceived = typeof start === 'number' && start > (state.consistentIndex ?? 0);
     if (isReceived) received.set(start, await checkReceived(start));
@@ -40,7 +40,9 @@ export async function judgeStart(
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
     const obstacle =
-      received.get(start) ?? misnamedSegment(start, scan) ?? obstacleTo(version, start, member);
+      obstacleInReceived(version, received.get(start)) ??
+      misnamedSegment(start, scan) ??
+      obstacleTo(version, start, member);
     if (obstacle !== undefined) return { version, obstacle };
     return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
   });
@@ -59,6 +61,16 @@ export async function judgeStart(
       `etcd ${own.version} cannot start: ${own.obstacle} (${able.join(', ')} could)`,
     );
   return starts;
+}
+
+function obstacleInReceived(
+  version: Version,
+  received: SchemaState | string | undefined,
+): string | undefined {
+  if (typeof received !== 'object') return received;
+  const obstacles = isSupportedVersion(version) ? obstaclesInDatabase(parseVersion(version)!, received) : [];
+  const message = obstacles.find(({ severity }) => severity === 'fatal')?.message;
+  return message && `in the database from the leader, ${message}`;
 }
 
 /** Returns the reason why etcd would skip the entries after `start`. It chooses the first segment by its name. */

@@ -105,12 +105,12 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
     : [];
 }
 
-/** Checks the database that came with the raft snapshot at `index`. Returns the reason why it is unusable, if any. */
+/** Checks the database that came with the raft snapshot at `index`. Returns its schema, or why it is unusable. */
 async function readReceived(
   index: number,
   { wal, skipped }: { wal: EffectiveWal; skipped: SkippedFiles },
   { input, pacer }: WalCheckOptions,
-): Promise<string | undefined> {
+): Promise<SchemaState | string> {
   const { checkReceived } = await import('./received-database.ts');
   const snapDir = join(input.memberDir!, 'snap');
   const line = skipped.get(receivedName(index));

@@ -19,6 +19,7 @@ import {
 } from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
+import { checkMetas } from '../format/bolt/meta.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
 import type { Context } from '../input/context.ts';
 import { openInput, type OpenedInput } from '../input/input.ts';
@@ -267,6 +268,8 @@ async function openState(
   context: Context,
 ): Promise<State> {
   assertHasRoot(database.source, damage.add);
+  // With an invalid meta page, the other one may name an older state. Only a WAL makes up for that.
+  if (!base) checkMetas(database.source, database.bolt.metas, damage.add);
   checkLostBuckets(new BoltFile(database.source, { report: () => {} }), damage.add);
   const file = new LenientView(database.source, damage.add);
   const log = base && (await withLog(base, file, { path, damage }, context));

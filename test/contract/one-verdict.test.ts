@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { role } from '../../src/format/proto/authpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { runProgram } from '../cli/program.ts';
 import { put } from '../store/apply/state-machine.ts';
@@ -148,4 +149,38 @@ test('reports a bundle without its database beside an intact one', (t) => {
   }
   const archive = packed(t, folder);
   assert.deepEqual(exitCodesOf(['verify', archive], ['verify', `${archive}/mon`]), [3, 0]);
+});
+
+test('does not read the older state silently if the newer meta page is invalid', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('k', 'old'));
+  await member.commit();
+  member.apply(put('k', 'new'));
+  const content = await member.commit();
+  const newer = content.readBigUInt64LE(64) > content.readBigUInt64LE(4096 + 64) ? 0 : 4096;
+  content[newer + 72]! ^= 1;
+  const path = join(scratch(t), 'db');
+  writeFileSync(path, content);
+  assert.deepEqual(exitCodesOf(['kv', 'get', path, 'k'], ['status', path], ['hashkv', path]), [3, 3, 3]);
+});
+
+test('judges the start by the database that a leader has sent', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const dataDir = await member.directory();
+  member.apply(put('a'), put('b'));
+  member.backend.put('meta', Buffer.from('storageVersion'), Buffer.from('3.7.0'));
+  await member.sendSnapshot(dataDir, { isPending: true });
+  assert.match(runProgram(['verify', dataDir]).stdout, /3.6 cannot start: in the database from the leader/);
+  assert.deepEqual(exitCodesOf(['upgrade', 'check', dataDir, '--to', '3.6']), [3]);
+});
+
+test('accepts a permission without a key, which etcd 3.4 grants', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const name = Buffer.from('all');
+  member.backend.put(
+    'authRoles',
+    name,
+    role.encode({ name, keyPermission: [{ rangeEnd: Uint8Array.of(0) }] }),
+  );
+  assert.deepEqual(exitCodesOf(['verify', writeBackup(t, await member.commit())]), [0]);
 });

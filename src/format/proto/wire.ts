@@ -105,6 +105,6 @@ export function checkDepth(cursor: Cursor, depth: number): void {
 
 /** Returns the error for messages that nest too deeply. They may be valid, so the error affects the format. */
 export function tooDeep(where: Where): CorruptError {
-  const message = `messages nest more than ${DEPTH_MAX} deep`;
+  const message = 'messages nest too deeply';
   return new CorruptError('proto.malformed', message, { where, affects: 'format' });
 }

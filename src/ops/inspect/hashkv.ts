@@ -5,6 +5,7 @@ import { advised } from '../../check/advice.ts';
 import { throwDamage } from '../../check/agreement.ts';
 import { CorruptError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
+import { checkMetas } from '../../format/bolt/meta.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { openBase } from '../../state/base.ts';
@@ -66,6 +67,7 @@ async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise
   using database = openDatabase(input.database);
   try {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
+    checkMetas(database.source, database.bolt.metas, throwDamage);
     // The hash depends on the compaction, which a damaged bucket `meta` would hide.
     const checked = new BoltFile(database.source);
     if (checked.bucket('key')) checkLostBuckets(checked, throwDamage);

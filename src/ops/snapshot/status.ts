@@ -11,6 +11,7 @@ import { checkSize } from '../../check/database.ts';
 import { withFileCause } from '../../check/file-cause.ts';
 import { CorruptError, type Finding, labelWhere } from '../../errors.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
+import { checkMetas } from '../../format/bolt/meta.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
@@ -65,6 +66,7 @@ async function statusOf(input: OpenedInput): Promise<StatusReport> {
   };
   using database = openDatabase(input.database, add);
   using digest = startDigest(database);
+  checkMetas(database.source, database.bolt.metas, add);
   const report = await summarise(database, context);
   if (errorCount === 0) checkLostBuckets(database.bolt, add);
   assertUnchanged(database);

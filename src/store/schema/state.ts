@@ -192,7 +192,9 @@ function removedOf(row: Row): bigint {
 function alarmOf(row: Row): AlarmMember {
   if (row.value.length > 0) throw malformed(`the value has ${row.value.length} bytes, expected none`);
   const alarm = alarmMember.decode(row.key);
-  if (alarm.alarm === 0) throw malformed('the alarm has no type');
+  // etcd 3.4 stores an alarm of type NONE, but never writes that field.
+  if (alarm.alarm === 0 && alarmMember.encode(alarm).length < row.key.length)
+    throw malformed('the alarm has no type');
   return alarm;
 }
 

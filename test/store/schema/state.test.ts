@@ -176,7 +176,7 @@ describe('reports malformed rows', () => {
     ['members_removed', id, '', 'schema.membership', /expected "removed"/],
     ['members_removed', 'xyz', 'removed', 'schema.membership', /is not a member id/],
     ['alarm', alarmMember.encode({ memberId: 1n, alarm: 1 }), 'x', 'schema.alarm', /the value has 1 bytes/],
-    ['alarm', alarmMember.encode({ memberId: 1n, alarm: 0 }), '', 'schema.alarm', /has no type/],
+    ['alarm', hex('08011000'), '', 'schema.alarm', /has no type/],
     ['alarm', hex('0a'), '', 'schema.alarm', /./],
     ['auth', 'authEnabled', '', 'schema.auth', /the flag is $/],
     ['auth', 'authEnabled', hex('02'), 'schema.auth', /the flag is 02/],

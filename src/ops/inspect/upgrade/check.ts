@@ -4,6 +4,7 @@
  * checks for problems that appear while the server runs.
  */
 import { pathArgument } from '../../../bytes/text/shell.ts';
+import type { VerifyReport } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
 import { type Finding, ToolError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
@@ -12,7 +13,8 @@ import { ClusterLog } from '../../../member/cluster-log.ts';
 import { unsupportedVersionOf } from '../../../member/data-version.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
 import { clusterOf } from '../../../member/membership.ts';
-import { findStrayDirectory, type InputKind } from '../../../member/paths.ts';
+import type { MemberState } from '../../../member/member-state.ts';
+import type { InputKind } from '../../../member/paths.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
 import { parseVersion, type Version } from '../../../store/versions.ts';
@@ -105,7 +107,7 @@ async function checkOpened(
   const findings = [
     ...damage,
     ...(member instanceof ToolError ? [unreadable(member, situation)] : []),
-    ...judgeLayout(input.memberDir),
+    ...judgeOtherFiles(data.starts, whole?.state, situation),
     ...judgeFiles(read, situation, learnersMax),
     ...judgeState(read, { to, quotaBytes }),
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
@@ -147,11 +149,17 @@ function unreadable({ message, where = {}, hint }: ToolError, situation: Situati
   };
 }
 
-function judgeLayout(memberDir: string | undefined): Finding[] {
-  const stray = memberDir === undefined ? undefined : findStrayDirectory(memberDir);
-  if (!stray) return [];
-  const message = `no server can start: ${stray.obstacle}`;
-  return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, hint: `move ${stray.path} away` }];
+/** Returns the obstacle that `verify` has found in a file that the state of the member does not include. */
+function judgeOtherFiles(
+  starts: VerifyReport['starts'] | undefined,
+  state: MemberState | undefined,
+  { to, path }: Situation,
+): Finding[] {
+  const obstacle = starts?.find(({ version }) => version === to)?.obstacle;
+  if (obstacle === undefined || !state) return [];
+  if (obstaclesAsIs(parseVersion(to)!, state).some(({ severity }) => severity === 'fatal')) return [];
+  const [message, hint] = [`etcd ${to} cannot start: ${obstacle}`, `etcdkit verify ${pathArgument(path)}`];
+  return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, hint }];
 }
 
 /** Returns findings for everything that the target server would reject or misread. */

@@ -1,4 +1,5 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
+import type { VerifyReport } from '../../../check/report.ts';
 import { verify } from '../../../check/verify.ts';
 import { type ErrorCode, type Finding, ToolError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
@@ -14,7 +15,7 @@ const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 export async function judgeData(
   { input, isRunning, member }: UpgradeInput,
   { signal, progress }: Context,
-): Promise<{ isChecked: boolean; findings: Finding[] }> {
+): Promise<{ isChecked: boolean; findings: Finding[]; starts?: VerifyReport['starts'] }> {
   if (isRunning) return { isChecked: false, findings: [] };
   const report = await verify(input.memberDir ?? input.database, {
     walDir: input.walDir,
@@ -27,7 +28,8 @@ export async function judgeData(
     ({ severity, layer, code }) =>
       severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'log'),
   );
-  if (!first) return { isChecked: report.verdict !== 'CHANGED WHILE READ', findings: [] };
+  if (!first)
+    return { isChecked: report.verdict !== 'CHANGED WHILE READ', findings: [], starts: report.starts };
   const { code, severity, where, message } = first;
   const others = rest.length > 0 ? `, and ${rest.length} more` : '';
   return { isChecked: true, findings: [{ code, severity, where, message: `${message}${others}` }] };
