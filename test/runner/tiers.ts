@@ -20,6 +20,7 @@ export const GATE = [
   'bytes/hash/sha256',
   'check/agreement',
   'check/agreement/access',
+  'check/agreement/missing-keys',
   'state/base',
   'check/verdict',
   'check/file-cause',

@@ -12,9 +12,9 @@
  * A stale page brings back an old record. That shows if the last write of its key is a deletion, or an update whose guard
  * the record satisfies, or if an entry has revoked its lease.
  *
- * Memory is 32 bytes per key, and does not depend on the WAL.
+ * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
-import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1, showBytes, fromLatin1 } from '../../bytes/memory/order.ts';
 import {
   COMPARE_RESULT,
   COMPARE_TARGET,
@@ -34,6 +34,7 @@ import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
+import { MissingKeys } from './missing-keys.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import {
@@ -44,6 +45,7 @@ import {
   mustWrite,
   v3RequestOf,
   writeOf,
+  isInRange,
 } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
@@ -108,6 +110,7 @@ class LiveValues {
   readonly #input: AlignmentInput;
   readonly #keys = new KeyTable(RECORD_WORDS);
   readonly #record = new RecordView();
+  readonly #missing: MissingKeys;
   /** A revision above which every write is certainly in the WAL. */
   #coveredAbove: number;
   /** The lowest revisions that guarded updates confirm, in ascending order. */
@@ -121,6 +124,7 @@ class LiveValues {
   constructor(subject: Subject, input: AlignmentInput) {
     this.#subject = subject;
     this.#input = input;
+    this.#missing = new MissingKeys(subject);
     this.#coveredAbove = input.isComplete ? 0 : Infinity;
   }
 
@@ -130,6 +134,7 @@ class LiveValues {
     const keys = this.#keys;
     await eachRecord(rows, { pacer }, (record, { value }) => {
       const { main, sub, keyStart, keyEnd, isTombstone, isEmpty } = record;
+      if (!isEmpty) this.#missing.add(value, keyStart, keyEnd);
       const isPending = main <= revisionMax && !isTombstone;
       if (isEmpty || !keys.find(value, keyStart, keyEnd, isPending)) return;
       keys.words[keys.at + FLAGS] = isPending ? PENDING : 0;
@@ -144,6 +149,7 @@ class LiveValues {
 
   /** Compares the puts of an entry. Pass the entries from the newest to the oldest. */
   compare(request: InternalRaftRequest | undefined, index: number): void {
+    this.#missing.compare(request, index, () => this.#isAllowed(request!, index));
     const op = writeOf(request);
     if (!op) return;
     const revoked = request!.leaseRevoke?.id;
@@ -264,6 +270,11 @@ class LiveValues {
         this.#has(ALTERED) || revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
       if (this.#has(CONTRADICTED) || (isCovered && !this.#has(INHERITED))) this.#reportValue(suspect);
     });
+    const { file, sink } = this.#subject;
+    for (const [key, index] of this.#missing.missing()) {
+      const message = `key ${showBytes(fromLatin1(key))} is missing, although no entry after ${index} deletes it`;
+      sink({ code: 'agreement.state', severity: 'lossy', where: { file, key }, message });
+    }
     return count;
   }
 
@@ -326,8 +337,4 @@ function certainChangeOf(op: RequestOp): { key: Uint8Array; guard?: number } | u
   const isOwn = compareBytes(guard.key, key) === 0 && guard.rangeEnd.length === 0;
   const isEqual = guard.target === COMPARE_TARGET.mod && guard.result === COMPARE_RESULT.equal;
   return isOwn && isEqual ? { key, guard: Number(guard.modRevision ?? 0n) } : undefined;
-}
-
-function isInRange(key: Uint8Array, { from, to }: ScanRange): boolean {
-  return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
 }

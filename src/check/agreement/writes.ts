@@ -17,6 +17,7 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
+import type { ScanRange } from '../../store/backend/backend.ts';
 import { rangeOf } from '../../store/mvcc/store.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
 
@@ -225,4 +226,8 @@ export function fitsRecord(
   const { compare = [], success = [] } = op.requestTxn ?? {};
   const isOnSuccess = success.some(({ requestPut }) => requestPut === put);
   return (put.ignoreLease || put.lease === lease) && (!isOnSuccess || compare.every(fits));
+}
+
+export function isInRange(key: Uint8Array, { from, to }: ScanRange): boolean {
+  return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
 }
