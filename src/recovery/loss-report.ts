@@ -1,5 +1,5 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
-import { latin1 } from '../bytes/memory/order.ts';
+import { latin1, fromLatin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { RecordView } from '../store/mvcc/record.ts';
@@ -86,6 +86,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       if (salvaged) yield* uncertainKeys(salvaged, databases);
       const unrebuilt = (salvaged?.unapplied ?? []).map(({ after, upTo }) => wal.entriesIn(after, upTo));
       yield* distinct(...unrebuilt.map((entries) => namedKeys(entries, 'not-applied')));
+      if (salvaged) yield* distinct(absentKeys(salvaged, inputs));
       yield* disputed;
       if (rival)
         yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'conflict'));
@@ -157,6 +158,21 @@ function* uncertainKeys(
       yield { key: keys.keyOf(id), doubt, revision: main };
     else if (!doubt && isContradicted(id)) yield { key: keys.keyOf(id), doubt: 'conflict', revision: main };
   }
+}
+
+/** Yields the keys without any record that a WAL shows to be missing, or has written into a lost page. */
+function* absentKeys(
+  { keys, uncovered }: Salvaged,
+  { databases, wal }: ReadableInputs,
+): Generator<AffectedKey> {
+  const isAbsent = ({ key, rangeEnd }: AffectedKey): boolean => !rangeEnd && keys.find(key) === -1;
+  for (const name of databases.flatMap(({ contradictedKeys }) => [...contradictedKeys])) {
+    const affected = { key: fromLatin1(name), doubt: 'not-applied' } as const;
+    if (isAbsent(affected)) yield affected;
+  }
+  for (const { after, upTo } of uncovered)
+    for (const affected of namedKeys(wal.entriesIn(after, upTo), 'not-applied'))
+      if (isAbsent(affected)) yield affected;
 }
 
 /** Yields the keys that the replay deleted. The revocation of a lease does not name its keys. */

@@ -477,3 +477,11 @@ test('does not claim the end beside a data directory that lies among the backups
   assert.equal(verdict, 'CONSISTENT');
   assert.match(limits.join(), /current is a data directory/);
 });
+
+test('doubts a backup with fewer entries than revisions that has another lease', async (t) => {
+  const member = await memberWith(t, ...puts(20));
+  const before = fileOf(t, await backupOf(member));
+  member.apply({ leaseGrant: { id: 5n, ttl: 600n } });
+  member.backend.put('meta', text('consistent_index'), encodeIndex(5));
+  assert.equal((await run(t, [before, fileOf(t, await backupOf(member))])).verdict, 'PARTIAL');
+});

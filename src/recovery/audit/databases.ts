@@ -314,18 +314,24 @@ async function findAccessDifference(state: PlacedState, audit: AuditCase): Promi
   const hasRemoved = ({ schema }: PlacedState, id: bigint): boolean => schema.removedMembers.includes(id);
   const isUndone = result.schema.members.some(({ id }) => hasRemoved(state, id) && !hasRemoved(result, id));
   if (isUndone && !isRestored(audit) && state.index <= result.index) return 'later members';
-  if (!isAtResult || !shareMember(state.schema, result.schema) || (await hasSameAccess(state, audit)))
-    return undefined;
+  if (!isAtResult || (await hasSameAccess(state, audit))) return undefined;
   // etcd 3.4 changes the leases without advancing its consistent index, so only its WAL shows which state is later.
   if (!schemaTraitsOf(state.schema).keepsBucketsCurrent && ownWals.size > 0)
     return hasLaterLeases(state, audit) ? 'later leases' : undefined;
-  const isOrdered = state.index < result.index && !isOfLaterTerm(state, result);
+  const isOneCluster =
+    shareMember(state.schema, result.schema) && looksRestored(state) === looksRestored(result);
+  const isOrdered = isOneCluster && state.index < result.index && !isOfLaterTerm(state, result);
   // The member may have been restored from this state, and have numbered its entries anew.
-  const starts = [...(isOrdered ? [state.index] : []), ...(isRestored(audit) ? [0] : [])];
+  const starts = [
+    ...(isOrdered || (ownWals.size > 0 && state.index < result.index) ? [state.index] : []),
+    ...(isRestored(audit) ? [0] : []),
+  ];
   let isExplained = false;
   for (const after of starts) {
     const derived = await deriveFrom(state, audit, { after });
-    isExplained ||= derived ? await hasSameAccess(derived, audit) : after > 0;
+    isExplained ||= derived
+      ? derived.revision === result.revision && (await hasSameAccess(derived, audit))
+      : after > 0 && isOrdered;
   }
   return isExplained ? undefined : 'other leases, users or roles';
 }

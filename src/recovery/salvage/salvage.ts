@@ -6,9 +6,11 @@
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
  * 4. `repair-history.ts` makes the history consistent.
  */
+import { latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { affectedBy } from '../../errors.ts';
 import type { PagedFile } from '../../format/bolt/page-scan.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { EntryRange } from '../../member/effective-wal.ts';
 import { canFollow, findAnchors, type Anchor, anchorBefore } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
@@ -59,12 +61,16 @@ export interface Salvaged extends Repaired {
   isTied: boolean;
   /** The entries that may have written the lost revisions. */
   unapplied: EntryRange[];
+  /** The entries that may have written the lost records below the compaction. */
+  uncovered: EntryRange[];
   losses: Loss[];
   warnings: string[];
 }
 
 /** Number of databases that are used. Each has up to two trees, and the WAL needs one coverage. */
 const DATABASES_MAX = COVERAGES_MAX / 2 - 1;
+
+const ALL_HOLDERS = 2 ** COVERAGES_MAX - 1;
 
 /** Codes of the findings that a stale page causes in a tree whose pages are valid. */
 const HISTORY_CODES = new Set(['mvcc.gap', 'mvcc.history', 'mvcc.tombstone']);
@@ -110,6 +116,10 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     ((term === undefined && walTerm) || !rows.get('meta', Buffer.from('term')))
   )
     rows.put('meta', Buffer.from('term'), encodeIndex(walTerm || term || 1));
+  const entriesOf = ({ first, last }: RevisionRange): EntryRange => ({
+    after: anchors.findLast((anchor) => anchor.revision < first)?.index ?? 0,
+    upTo: anchors.find((anchor) => anchor.revision >= last)?.index ?? historyEnd.index ?? 0,
+  });
   const isCut = revision < historyEnd.revision;
   const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];
   if (repaired.compactRevision > compactRevision)
@@ -124,10 +134,8 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     term,
     isOpenEnded: historyEnd.isOpenEnded && !isCut,
     isTied: set.isTied,
-    unapplied: repaired.lost.map(({ first, last }) => ({
-      after: anchors.findLast((anchor) => anchor.revision < first)?.index ?? 0,
-      upTo: anchors.find((anchor) => anchor.revision >= last)?.index ?? historyEnd.index ?? 0,
-    })),
+    unapplied: repaired.lost.map(entriesOf),
+    uncovered: repaired.unknown.map(entriesOf),
     warnings,
     losses: [
       ...describeHoles(
@@ -306,6 +314,8 @@ async function fillFromWal(
   const unknown = unknownRevisions(set, compactRevision, []);
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added: FoundRecord[] = [];
+  // The absence of such a record does not show that a compaction has deleted it.
+  const contradicted = new Set(job.databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
   let reached: Anchor | undefined = anchors.at(-1);
   const windows = rebuildRecords({
     rows,
@@ -327,7 +337,11 @@ async function fillFromWal(
       if (row.isStored) continue;
       if (!isExact) record.doubt = 'rebuilt';
       // A record that the compaction deleted only serves to make the earlier records of its key obsolete.
-      const isNeeded = old || record.main > compactRevision || includesRevision(unknown, record.main);
+      const isMissing =
+        !old && contradicted.size > 0 && contradicted.has(latin1(keyValue.decode(row.value).key));
+      if (isMissing) record.holders = ALL_HOLDERS;
+      const isNeeded =
+        old || isMissing || record.main > compactRevision || includesRevision(unknown, record.main);
       if (!isNeeded) record.bytes = new Uint8Array(withoutValue(row.value));
       if (isNeeded || unknown.length > 0) added.push(record);
     }
