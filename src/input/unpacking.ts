@@ -200,7 +200,8 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
     );
   }
   const what = inner === '' ? path : `${path}/${inner}`;
-  if (count === 0) throw nothingAt(packed);
+  if (count === 0 && inner !== '') throw nothingAt(packed);
+  if (count === 0) throw new ToolError('kind.unknown', `${path} holds no file`, { where });
   if (hasCertificates) {
     throw new ToolError('kind.unknown', `${what} holds certificates or keys, but no etcd database`, {
       where,

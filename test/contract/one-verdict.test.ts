@@ -47,8 +47,9 @@ test('does not treat the data of a newer etcd as damage', (t) => {
       ['bundle', 'create', path, '-o', `${path}.tar`],
       ['recover', path],
       ['compare', path, path],
+      ['edit', path, '--compact', '--dry-run'],
     ),
-    [1, 5, 5, 5],
+    [1, 5, 5, 5, 5],
   );
 });
 

@@ -152,7 +152,10 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
 export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Promise<void> {
   assertMetas(source, bolt.metas);
   const report: FindingSink = (finding) => {
-    if (finding.code !== 'schema.membership') throwDamage(finding);
+    const { code, message, where, severity } = finding;
+    if (code === 'schema.unsupported' && severity !== 'note')
+      throw new UnsupportedError(code, message, { where });
+    if (code !== 'schema.membership') throwDamage(finding);
   };
   // The copy checks the pages of the records, and does not use the freelist.
   const pages: FindingSink = (finding) => {
