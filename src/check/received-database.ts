@@ -18,16 +18,19 @@ interface ReceivedDatabase {
   index: number;
   wal: EffectiveWal;
   pacer: Pacer;
+  /** Receives the note on each active alarm. */
+  onAlarm: FindingSink;
 }
 
 /** Returns the schema, or the first reason why no etcd can continue from the file. Throws if it is inaccessible. */
 export async function checkReceived(received: ReceivedDatabase): Promise<SchemaState | string> {
-  const { snapDir, index, wal, pacer } = received;
+  const { snapDir, index, wal, pacer, onAlarm } = received;
   const name = receivedName(index);
   const file = join(snapDir, name);
   let damage: Finding | undefined;
   const sink: FindingSink = (finding) => {
     if (countsAsDamage(finding)) damage ??= finding;
+    else if (finding.where.bucket === 'alarm') onAlarm(finding);
   };
   try {
     using database = openDatabase(file, sink);

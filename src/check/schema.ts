@@ -3,7 +3,7 @@ import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
 import type { ErrorCode, Finding, FindingSink, Severity, Where } from '../errors.ts';
 import { role, user } from '../format/proto/authpb.ts';
-import { alarmName, ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import { alarmName, ALARM_TYPE, type AlarmMember } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
@@ -238,11 +238,19 @@ function checkCluster(state: SchemaState, report: Report): void {
       'cluster',
     );
   }
-  for (const { memberId, alarm } of state.alarms) {
-    const message = `alarm ${alarmName(alarm)} of member ${hex(memberId)} is active, and survives a restore`;
-    const code = alarm === ALARM_TYPE.corrupt ? 'schema.corrupt' : 'schema.alarm';
-    report(code, 'note', message, 'alarm', 'fix the cause, then run: etcdctl alarm disarm');
-  }
+  for (const { code, severity, message, where, hint } of state.alarms.map(alarmNote))
+    report(code, severity, message, where, hint);
+}
+
+/** Returns the note on an active alarm. */
+export function alarmNote({ memberId, alarm }: AlarmMember): Finding {
+  return {
+    code: alarm === ALARM_TYPE.corrupt ? 'schema.corrupt' : 'schema.alarm',
+    severity: 'note',
+    where: { bucket: 'alarm' },
+    message: `alarm ${alarmName(alarm)} of member ${hex(memberId)} is active, and survives a restore`,
+    hint: 'fix the cause, then run: etcdctl alarm disarm',
+  };
 }
 
 function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void {

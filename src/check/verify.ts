@@ -187,6 +187,11 @@ class Pass {
     return this.#input.memberDir !== undefined && this.#layers.has('log') && isSupported;
   }
 
+  #withAlarmRaised(finding: Finding): Finding {
+    const isRaised = finding.code === 'schema.corrupt' && this.#options.isAlarmDamage;
+    return isRaised ? { ...finding, severity: 'lossy' } : finding;
+  }
+
   #sink(layer: Layer): ((finding: Finding) => void) | undefined {
     return this.#layers.has(layer) ? this.#findings.layer(layer) : undefined;
   }
@@ -201,7 +206,8 @@ class Pass {
     const input = { ...this.#input, walDir: this.#input.walDir! };
     const isComparable = this.#layers.has('content') && this.#isTreeIntact;
     const before = fingerprintOf(input);
-    const sink = this.#findings.layer('log');
+    const layer = this.#findings.layer('log');
+    const sink = (finding: Finding): void => layer(this.#withAlarmRaised(finding));
     const lineCount = this.#bytes.length;
     try {
       this.#starts = await checkWal({
@@ -248,11 +254,10 @@ class Pass {
     this.#bytes.push(...lines);
     for (const layer of walk.incomplete) this.#findings.noteIncomplete(layer);
     const state = checkSchema(walk, (finding) => {
-      const isRaised = finding.code === 'schema.corrupt' && this.#options.isAlarmDamage;
       // No layer can judge the data of a newer etcd.
       const isNewer = finding.code === 'schema.unsupported' && countsAsDamage(finding);
       const sink = sinks.schema ?? (isNewer ? this.#findings.layer([...this.#layers][0]!) : undefined);
-      sink?.(isRaised ? { ...finding, severity: 'lossy' } : finding);
+      sink?.(this.#withAlarmRaised(finding));
     });
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost)

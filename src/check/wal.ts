@@ -109,13 +109,13 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
 async function readReceived(
   index: number,
   { wal, skipped }: { wal: EffectiveWal; skipped: SkippedFiles },
-  { input, pacer }: WalCheckOptions,
+  { input, pacer, sink }: WalCheckOptions,
 ): Promise<SchemaState | string> {
   const { checkReceived } = await import('./received-database.ts');
   const snapDir = join(input.memberDir!, 'snap');
   const line = skipped.get(receivedName(index));
   if (line) line.status = 'checked';
-  return checkReceived({ snapDir, index, wal, pacer });
+  return checkReceived({ snapDir, index, wal, pacer, onAlarm: sink });
 }
 
 /** The byte accounting of the files that were not read, by file name. */

@@ -185,3 +185,22 @@ test('accepts a permission without a key, which etcd 3.4 grants', async (t) => {
   );
   assert.deepEqual(exitCodesOf(['verify', writeBackup(t, await member.commit())]), [0]);
 });
+
+test('compares the database that a leader has sent, and reports its alarm', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'));
+  const dataDir = await member.directory();
+  member.apply(put('b'), {
+    alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.corrupt },
+  });
+  await member.sendSnapshot(dataDir, { isPending: true });
+  assert.deepEqual(exitCodesOf(['verify', dataDir]), [3]);
+  assert.match(runProgram(['compare', dataDir, await member.directory()]).stdout, /Data at revision 3/);
+});
+
+test('reports an alarm that only the WAL holds', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.append({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.corrupt } });
+  const dataDir = await member.directory();
+  assert.deepEqual(exitCodesOf(['verify', dataDir], ['upgrade', 'check', dataDir, '--to', '3.6']), [3, 3]);
+});

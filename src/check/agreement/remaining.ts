@@ -20,6 +20,7 @@ import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { isSemanticVersion, schemaTraitsOf } from '../../store/schema/state.ts';
+import { alarmNote } from '../schema.ts';
 import type { Subject } from './subject.ts';
 import { flatten, v3RequestOf, writeOf } from './writes.ts';
 
@@ -33,7 +34,7 @@ interface Trial {
   appliesWrites: boolean;
 }
 
-/** Reports the first entry on which etcd would panic. */
+/** Reports the first entry on which etcd would panic, and the alarms that the entries raise. */
 export async function checkRemaining(subject: Subject, appliesWrites = false): Promise<void> {
   const { rows, schema, wal, sink, pacer } = subject;
   if (wal.lastIndex <= (schema.consistentIndex ?? 0)) return;
@@ -57,6 +58,8 @@ export async function checkRemaining(subject: Subject, appliesWrites = false): P
     }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
+  for (const raised of applier.alarms())
+    if (!schema.alarms.some(({ alarm }) => alarm === raised.alarm)) sink(alarmNote(raised));
 }
 
 const DEPENDS_ON_KEYS = Symbol('depends on the keys');

@@ -7,7 +7,7 @@ import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { type Agreement, findAgreement } from './compare/agreement.ts';
 import { type Conflict, findRelations } from './compare/conflicts.ts';
 import { findDivergence, type Divergence } from './compare/divergence.ts';
-import { type ComparedMember, examineMember, type OpenMember } from './compare/member.ts';
+import { type ComparedMember, examineMember, type OpenMember, comparedPathOf } from './compare/member.ts';
 import { judgeCompleteness, type RankedMember, rankMembers } from './compare/ranking.ts';
 import type { RecordRange } from './compare/records.ts';
 
@@ -55,7 +55,8 @@ export async function compareMembers(paths: readonly string[], context: Context)
 async function compareOpened(inputs: readonly OpenedInput[], context: Context): Promise<CompareReport> {
   const members: ComparedMember[] = [];
   for (const input of inputs) members.push(await input.withDisplayPaths(examineMember(input)));
-  const open: OpenMember = (member) => openDatabase(inputs[members.indexOf(member)]!.files.database);
+  const open: OpenMember = (member) =>
+    openDatabase(comparedPathOf(inputs[members.indexOf(member)]!, member.receivedIndex));
   const clusters = clustersOf(members);
   if (clusters.length > 1) {
     return {

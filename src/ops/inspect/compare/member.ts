@@ -8,7 +8,7 @@ import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
-import { parseSnapName } from '../../../format/snap/file.ts';
+import { parseSnapName, parseReceivedName, receivedName } from '../../../format/snap/file.ts';
 import { listSegments } from '../../../format/wal/reader.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { voterIdsOf } from '../../../member/membership.ts';
@@ -18,7 +18,7 @@ import { readSnapDirectory } from '../../../member/snap-reader.ts';
 import { examineWal } from '../../../member/wal-reading.ts';
 import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
-import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
+import { EMPTY_STORE_REVISION, newestRevision } from '../../../store/mvcc/newest-revision.ts';
 import { type SchemaState, schemaVersionOf } from '../../../store/schema/state.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
@@ -58,6 +58,8 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   endLoss?: string | undefined;
   /** Index of the newest raft snapshot, by its file name. */
   snapIndex?: number;
+  /** Index of the database from a leader that etcd would install, and that is compared instead of the old one. */
+  receivedIndex?: number | undefined;
   /** Commit index recorded in the WAL. */
   commit: number | undefined;
   /** Current revision, or 0 if the records are unreadable. */
@@ -82,11 +84,16 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   assertKnownVersion(report);
 
   const isRead = totalBytes > 0;
-  const stored = isRead ? readStored(files.database) : undefined;
+  const snapNames = files.memberDir === undefined ? [] : listNames(join(files.memberDir, SNAP_DIRECTORY));
+  const receivedIndex = snapNames
+    .flatMap((name) => parseReceivedName(name) ?? [])
+    .findLast((index) => damageCount === 0 && facts.consistentIndex! < index && index <= facts.logCommit!);
+  const stored = isRead ? readStored(comparedPathOf(input, receivedIndex)) : undefined;
   const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];
-  const { revision: lastRevision } = facts;
+  const lastRevision =
+    receivedIndex === undefined ? facts.revision : revisionOf(comparedPathOf(input, receivedIndex));
   const applied = consistentIndex === undefined ? undefined : { term, index: consistentIndex };
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
@@ -99,7 +106,6 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     facts.logEnd !== undefined && damageCount === 0 ? listSegments(files.walDir!).segments : [];
   const endLoss =
     segments.length > 0 && !input.isLocked() ? (await examineWal(segments, pacer)).endLoss : undefined;
-  const snapNames = files.memberDir === undefined ? [] : listNames(join(files.memberDir, SNAP_DIRECTORY));
   return {
     path,
     kind,
@@ -120,10 +126,23 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),
     endLoss,
     snapIndex: Math.max(0, ...snapNames.map((name) => parseSnapName(name)?.index ?? 0)),
+    receivedIndex,
     commit: facts.logCommit,
     revision: lastRevision === undefined ? 0 : Math.max(lastRevision, compactRevision, EMPTY_STORE_REVISION),
     compactRevision,
   };
+}
+
+/** Returns the path of the database that etcd would serve. */
+export function comparedPathOf({ files }: OpenedInput, receivedIndex: number | undefined): string {
+  return receivedIndex === undefined
+    ? files.database
+    : join(files.memberDir!, SNAP_DIRECTORY, receivedName(receivedIndex));
+}
+
+function revisionOf(path: string): number {
+  using database = openDatabase(path);
+  return newestRevision(database.bolt);
 }
 
 /** Returns the committed positions that a member holds outside its WAL: its raft snapshots and its database. */
