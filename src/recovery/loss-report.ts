@@ -68,7 +68,9 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
     losses.push({ kind: 'values', message });
   }
   for (const { name, damage } of salvaged ? databases : [])
-    if (name === base.path && damage?.code === 'agreement.state' && damage.where?.key === undefined)
+    if (name === base.path && damage?.code === 'agreement.state' && damage.where?.key !== undefined)
+      losses.push({ kind: 'compacted-keys', message: `${name} contradicts its WAL: ${damage.message}` });
+    else if (name === base.path && damage?.code === 'agreement.state')
       losses.push({
         kind: 'bucket',
         message: `a lease, user or role may be old or missing: ${damage.message}`,
@@ -112,7 +114,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       ...result.warnings,
       ...(behindGap
         ? [
-            `the intact entries up to ${behindGap.upTo} were applied too, and the result is compacted at a higher revision than the cluster had`,
+            `the intact entries up to ${behindGap.upTo} were applied too, and the result is compacted above every revision that they name`,
           ]
         : []),
     ],
@@ -162,13 +164,21 @@ function* uncertainKeys(
 
 /** Yields the keys without any record that a WAL shows to be missing, or has written into a lost page. */
 function* absentKeys(
-  { keys, uncovered }: Salvaged,
+  { keys, uncovered, compactRevision }: Salvaged,
   { databases, wal }: ReadableInputs,
 ): Generator<AffectedKey> {
   const isAbsent = ({ key, rangeEnd }: AffectedKey): boolean => !rangeEnd && keys.find(key) === -1;
   for (const name of databases.flatMap(({ contradictedKeys }) => [...contradictedKeys])) {
     const affected = { key: fromLatin1(name), doubt: 'not-applied' } as const;
-    if (isAbsent(affected)) yield affected;
+    if (!isAbsent(affected)) continue;
+    yield affected;
+    // The record may be there, with a flipped bit in its key.
+    for (let bit = 0; bit < 8 * name.length; bit++) {
+      const key = Uint8Array.from(affected.key);
+      key[bit >>> 3]! ^= 1 << (bit & 7);
+      const id = keys.find(key);
+      if (id !== -1 && keys.seek(id) && keys.main <= compactRevision) yield { key, doubt: 'conflict' };
+    }
   }
   for (const { after, upTo } of uncovered)
     for (const affected of namedKeys(wal.entriesIn(after, upTo), 'not-applied'))

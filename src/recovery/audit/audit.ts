@@ -132,13 +132,9 @@ function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSo
 }
 
 function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
-  const members = witnesses.members.filter(({ wal }) => wal !== undefined);
-  if (
-    schemaTraitsOf(result.schema).usesV2Store &&
-    members.length > 0 &&
-    !showsV2Store(witnesses, result.index)
-  ) {
-    const message = `${members[0]!.name} has no usable .snap file that its WAL continues, so any keys of the v2 API are lost`;
+  const [first] = witnesses.wals;
+  if (schemaTraitsOf(result.schema).usesV2Store && first && !showsV2Store(witnesses, result.index)) {
+    const message = `${first.member?.name ?? first.name} has no usable .snap file that its WAL continues, so any keys of the v2 API are lost`;
     losses.push({ kind: 'bucket', message });
   }
   for (const { name, wal, member } of witnesses.wals) {

@@ -8,7 +8,10 @@ import type { ProvenSource } from './source.ts';
 /** Longest TTL to which etcd raises a short one, in seconds: one and a half of its longest election timeout. */
 const RAISED_TTL_MAX = 75n;
 
-/** Records a loss for a lease whose TTL differs in one bit from that of a grant, and that no other grant explains. */
+/**
+ * Records a loss for a lease whose TTL no grant explains, if it differs in one bit from that of a grant, or if the lease
+ * was granted again after a revocation.
+ */
 export async function auditLeaseTtls(
   { ownWals, losses, pacer }: AuditCase,
   source: ProvenSource,
@@ -16,16 +19,21 @@ export async function auditLeaseTtls(
   const { rows, index, witness } = source;
   const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
   if (!wal || !witness) return;
-  const [altered, confirmed] = [new Set<bigint>(), new Set<bigint>()];
+  const [altered, confirmed, revoked] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const grant = v3RequestOf(entry)?.leaseGrant;
+    const { leaseGrant: grant, leaseRevoke } = v3RequestOf(entry) ?? {};
+    if (leaseRevoke && entry.index <= index && rows.get('lease', leaseKey(leaseRevoke.id))) {
+      revoked.add(leaseRevoke.id);
+      confirmed.delete(leaseRevoke.id);
+    }
     const row = grant && rows.get('lease', leaseKey(grant.id));
     if (!row) continue;
     const ttl = BigInt(leaseMessage.decode(row).ttl);
     const bits = ttl ^ grant.ttl;
     if (bits === 0n || (grant.ttl < ttl && ttl <= RAISED_TTL_MAX)) confirmed.add(grant.id);
-    else if ((bits & (bits - 1n)) === 0n && entry.index <= index) altered.add(grant.id);
+    else if (((bits & (bits - 1n)) === 0n || revoked.has(grant.id)) && entry.index <= index)
+      altered.add(grant.id);
   }
   if ([...altered].some((id) => !confirmed.has(id)))
     losses.push({

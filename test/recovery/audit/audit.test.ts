@@ -340,3 +340,11 @@ describe('with the data of etcd 3.4', () => {
     await assertDoubted(/may have applied or rejected 1 request/, await member.directory({ database }));
   });
 });
+
+test('doubts a lease that has kept its TTL although it was granted again', async (t) => {
+  const member = await branch(t, 'a', 3);
+  member.apply({ leaseGrant: { id: 4n, ttl: 99_999n } });
+  member.misapply({ leaseRevoke: { id: 4n } });
+  member.misapply({ leaseGrant: { id: 4n, ttl: 5555n } });
+  await assertDoubted(/another TTL than its grant/, await member.directory({ firstIndex: 5 }));
+});
