@@ -177,9 +177,15 @@ async function isUsable(
 /** Compares a tree with its own WAL. If there is none, or it has a gap, one that holds its last entry is used too. */
 async function findWalContradiction(
   database: InputDatabase,
-  { source, schema }: StateTree,
+  tree: StateTree,
   { wals, pacer }: ReadableInputs,
 ): Promise<CorruptError | undefined> {
+  // If the term does not fit, the consistent index may be the damaged field, which only the records show.
+  const { source } = tree;
+  const schema = {
+    ...tree.schema,
+    term: tree.index === undefined ? tree.schema.term : termOf(database, tree),
+  };
   const index = schema.consistentIndex ?? 0;
   const own = database.member?.wal;
   const other = wals.find((one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex);

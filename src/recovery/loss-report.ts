@@ -164,21 +164,13 @@ function* uncertainKeys(
 
 /** Yields the keys without any record that a WAL shows to be missing, or has written into a lost page. */
 function* absentKeys(
-  { keys, uncovered, compactRevision }: Salvaged,
+  { keys, uncovered }: Salvaged,
   { databases, wal }: ReadableInputs,
 ): Generator<AffectedKey> {
   const isAbsent = ({ key, rangeEnd }: AffectedKey): boolean => !rangeEnd && keys.find(key) === -1;
   for (const name of databases.flatMap(({ contradictedKeys }) => [...contradictedKeys])) {
     const affected = { key: fromLatin1(name), doubt: 'not-applied' } as const;
-    if (!isAbsent(affected)) continue;
-    yield affected;
-    // The record may be there, with a flipped bit in its key.
-    for (let bit = 0; bit < 8 * name.length; bit++) {
-      const key = Uint8Array.from(affected.key);
-      key[bit >>> 3]! ^= 1 << (bit & 7);
-      const id = keys.find(key);
-      if (id !== -1 && keys.seek(id) && keys.main <= compactRevision) yield { key, doubt: 'conflict' };
-    }
+    if (isAbsent(affected)) yield affected;
   }
   for (const { after, upTo } of uncovered)
     for (const affected of namedKeys(wal.entriesIn(after, upTo), 'not-applied'))

@@ -159,8 +159,8 @@ export async function findDisputedKeys(
     const other = await MvccStore.open(new Overlay(rival), pacer).catch(ignoreDamage);
     for (const head of other?.heads(all) ?? []) {
       const key = fromLatin1(head.key);
-      if (own.heads({ key, end: undefined })[0]?.modRevision !== head.modRevision)
-        keys.push({ key, doubt: 'conflict' });
+      const [ours, theirs] = [own, other!].map((store) => store.range({ key, end: undefined })[0]?.bytes);
+      if (!ours || compareBytes(ours, theirs!) !== 0) keys.push({ key, doubt: 'conflict' });
     }
   }
   return keys;

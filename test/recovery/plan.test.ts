@@ -485,3 +485,13 @@ test('doubts a backup with fewer entries than revisions that has another lease',
   member.backend.put('meta', text('consistent_index'), encodeIndex(5));
   assert.equal((await run(t, [before, fileOf(t, await backupOf(member))])).verdict, 'PARTIAL');
 });
+
+test('applies the entries that a consistent index in a later term would skip', async (t) => {
+  const member = await memberWith(t, ...puts(5));
+  member.backend.put('meta', text('consistent_index'), encodeIndex(member.lastIndex + 2));
+  const database = await member.commit();
+  member.term++;
+  member.apply(put('a'), put('b'), put('c'));
+  const { values } = await run(t, [await member.directory({ database, firstIndex: 4 })]);
+  assert.deepEqual([...values.keys()].filter((key) => key.length === 1).sort(), ['a', 'b', 'c']);
+});
