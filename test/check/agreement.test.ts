@@ -156,7 +156,10 @@ describe('below the last compaction', () => {
   test('names a changed key', async (t) => {
     const member = await memberWithKeys(t);
     member.misapply(put('x'), put('y'));
-    assertLog(await verifyCompacted(member, 6), [/key "y" at revision 12 matches no entry /]);
+    assertLog(await verifyCompacted(member, 6), [
+      /key "y" at revision 12 matches no entry /,
+      /key "x" is missing/,
+    ]);
   });
 
   test('zeroed-page-inside-value: names the key beside a large WAL', async (t) => {

@@ -196,7 +196,7 @@ describeCases('users and roles', [
     /key "reader": the row is not one that etcd writes/,
     {
       buckets: {
-        authRoles: [roleRow({ keyPermission: [{ permType: 0, key: text(''), rangeEnd: text('b') }] })],
+        authRoles: [[text('reader'), Buffer.concat([roleRow({})[1], Buffer.from('2801', 'hex')])]],
       },
     },
   ],

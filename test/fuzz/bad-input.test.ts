@@ -130,7 +130,7 @@ const INPUTS: readonly BadInput[] = [
     verdict: 'DAMAGED',
     code: 'bolt.meta.invalid',
     thrown: 'bolt.page.bounds',
-    thrownBy: { status: 'backup.size' },
+    thrownBy: { status: 'backup.size', hashkv: 'bolt.meta.invalid' },
   },
   {
     name: 'a page size of 3000',
