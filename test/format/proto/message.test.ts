@@ -198,7 +198,7 @@ test('limits the nesting of transactions', () => {
   assert.equal(rpcpb.txnRequest.decode(nested(40)).success.length, 1);
   let bytes: Uint8Array = new Uint8Array();
   for (let i = 0; i < 120; i++) bytes = Uint8Array.from(lengthed(0x22, bytes));
-  assert.throws(() => rpcpb.requestOp.decode(bytes), /100 deep/);
+  assert.throws(() => rpcpb.requestOp.decode(bytes), /nest too deeply/);
   assert.throws(() => nested(80), TypeError);
 });
 

@@ -201,13 +201,15 @@ test('rejects a directory locked by etcd and leaves it unchanged', async (t) => 
 test('serves data with authentication enabled unless its users are unreadable', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   await editRows(dataDir, 'auth', { authEnabled: Uint8Array.of(1) });
-  const { served } = await Mounted.at(t, dataDir);
+  // The WAL would contradict the edited row.
+  const path = join(dataDir, 'member', 'snap', 'db');
+  const { served } = await Mounted.at(t, path);
   assert.ok(served.core.applier.users.isEnabled);
   const said = (lines: Mounted['lines']): boolean => JSON.stringify(lines).includes('every client is root');
-  assert.ok(!said((await Mounted.at(t, dataDir)).lines));
-  assert.ok(said((await Mounted.at(t, dataDir, { isAuthSkipped: true })).lines));
+  assert.ok(!said((await Mounted.at(t, path)).lines));
+  assert.ok(said((await Mounted.at(t, path, { isAuthSkipped: true })).lines));
   await editRows(dataDir, 'authUsers', { root: Uint8Array.of(0x0a, 0xff) });
-  await assert.rejects(Mounted.at(t, join(dataDir, 'member', 'snap', 'db')), CorruptError);
+  await assert.rejects(Mounted.at(t, path), CorruptError);
 });
 
 test('rejects a database with damaged keys', async (t) => {
