@@ -418,3 +418,14 @@ export function ignoreDamage(error: unknown): undefined {
   if (error instanceof CorruptError) return undefined;
   throw error;
 }
+
+/**
+ * A finding sink for strict readers, which ignores notes. Throws `UnsupportedError` for data of an unsupported etcd
+ * version, and `CorruptError` for any other finding.
+ */
+export function throwDamage({ severity, code, message, where, hint }: Finding): void {
+  if (severity === 'note') return;
+  if (code === 'schema.unsupported')
+    throw new UnsupportedError(code, message, { where, ...(hint && { hint }) });
+  throw new CorruptError(code, message, { where });
+}

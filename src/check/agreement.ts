@@ -9,8 +9,9 @@
  * 6. `remaining`: etcd can apply the entries after the consistent index.
  */
 import type { Source } from '../bytes/disk/source.ts';
-import { CorruptError, type Finding, RefusedError, type ToolError } from '../errors.ts';
+import { CorruptError, type Finding, RefusedError, type ToolError, throwDamage } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
+import { type AlarmMember } from '../format/proto/rpcpb.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
@@ -30,6 +31,8 @@ interface Comparison extends Coverage {
   hasComparedAllKeys: boolean;
   /** Number of live values that no WAL entry confirms. A difference above the last compaction is not counted. */
   uncoveredCount: number;
+  /** The alarms that are active after etcd has applied the WAL. */
+  alarms: readonly AlarmMember[];
 }
 
 /**
@@ -62,8 +65,7 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   const uncoveredCount = await compareLiveValues({ ...subject, sink: sinkOfNewKeys }, input, comparedAbove);
   // A finding without a key has shown that the database and the WAL differ, and this step would only repeat it.
   if (!reportedKeys.has(undefined)) await compareAccess(subject);
-  await checkRemaining(subject);
-  return { ...coverage, hasComparedAllKeys, uncoveredCount };
+  return { ...coverage, hasComparedAllKeys, uncoveredCount, alarms: await checkRemaining(subject) };
 }
 
 function isDerivedBackup({ schema, rows, wal }: Subject): boolean {
@@ -92,11 +94,6 @@ export async function assertAgreement(
     await checkRemaining({ ...subject, sink: throwDamage });
     return `${refusal.message}; the result can mix the data of two clusters`;
   }
-}
-
-/** A finding sink that ignores notes and throws every other finding as a `CorruptError`. */
-export function throwDamage({ severity, code, message, where }: Finding): void {
-  if (severity !== 'note') throw new CorruptError(code, message, { where });
 }
 
 /** Returns the error for a WAL of another cluster. */

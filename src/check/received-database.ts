@@ -18,19 +18,19 @@ interface ReceivedDatabase {
   index: number;
   wal: EffectiveWal;
   pacer: Pacer;
-  /** Receives the note on each active alarm. */
-  onAlarm: FindingSink;
 }
 
-/** Returns the schema, or the first reason why no etcd can continue from the file. Throws if it is inaccessible. */
+/**
+ * Returns the schema, with the alarms that are active after the WAL, or else the first reason why no etcd can continue
+ * from the file. Throws if it is inaccessible.
+ */
 export async function checkReceived(received: ReceivedDatabase): Promise<SchemaState | string> {
-  const { snapDir, index, wal, pacer, onAlarm } = received;
+  const { snapDir, index, wal, pacer } = received;
   const name = receivedName(index);
   const file = join(snapDir, name);
   let damage: Finding | undefined;
   const sink: FindingSink = (finding) => {
     if (countsAsDamage(finding)) damage ??= finding;
-    else if (finding.where.bucket === 'alarm') onAlarm(finding);
   };
   try {
     using database = openDatabase(file, sink);
@@ -42,8 +42,9 @@ export async function checkReceived(received: ReceivedDatabase): Promise<SchemaS
     const { consistentIndex = 0 } = schema;
     if (!damage && consistentIndex < index)
       return `${name} only reaches entry ${consistentIndex}, but the snapshot is at ${index}`;
-    if (!damage) await checkAgreement({ file, rows: viewForComparison(source), schema, wal, sink, pacer });
-    if (!damage) return schema;
+    const subject = { file, rows: viewForComparison(source), schema, wal, sink, pacer };
+    const comparison = damage ? undefined : await checkAgreement(subject);
+    if (!damage) return { ...schema, alarms: [...(comparison ?? schema).alarms] };
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted' || isInaccessible(error)) throw error;
     sink(findingOf(error));

@@ -1,6 +1,7 @@
 /** The report of verify: findings by layer, an account of all bytes, and a verdict. */
 import { type Affected, affectedBy, type Finding, type FindingSink, type Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
+import { type AlarmMember } from '../format/proto/rpcpb.ts';
 import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { InputKind } from '../member/paths.ts';
@@ -95,6 +96,10 @@ export interface VerifyReport {
   origin?: Origin;
   /** For a directory: where each etcd version would start, or why it cannot. */
   starts: StartReport[];
+  /** The alarms that are active once etcd has started. They include those of the WAL, if it was compared. */
+  alarms: readonly AlarmMember[];
+  /** Index of the `INDEX.snap.db` that etcd would install in place of the database. */
+  receivedIndex?: number | undefined;
   next: Advice;
   /** Set only if the input was compared with a running cluster. */
   cluster?: ClusterMatch;

@@ -238,8 +238,6 @@ function checkCluster(state: SchemaState, report: Report): void {
       'cluster',
     );
   }
-  for (const { code, severity, message, where, hint } of state.alarms.map(alarmNote))
-    report(code, severity, message, where, hint);
 }
 
 /** Returns the note on an active alarm. */

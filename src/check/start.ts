@@ -14,9 +14,14 @@ import {
   type Version,
   VERSIONS,
 } from '../store/versions.ts';
-import type { StartReport } from './report.ts';
+import type { StartReport, VerifyReport } from './report.ts';
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
+
+/** The result of a start. `alarms` is undefined if the start leaves those of the database. */
+export type StartOutcome = Pick<VerifyReport, 'starts' | 'receivedIndex'> & {
+  alarms?: VerifyReport['alarms'] | undefined;
+};
 
 /** Returns the outcome for each version. Reports a finding if the version that wrote the data cannot start. */
 export async function judgeStart(
@@ -24,11 +29,11 @@ export async function judgeStart(
   state: SchemaState,
   found: Found,
   checkReceived: (index: number) => Promise<SchemaState | string>,
-): Promise<StartReport[]> {
+): Promise<StartOutcome> {
   if (!scan.isWhole) {
     const obstacle = 'the WAL is damaged before its end';
     found('log.start', 'fatal', `no server can start: ${obstacle}`);
-    return VERSIONS.map((version) => ({ version, obstacle }));
+    return noStart(obstacle);
   }
   const member = memberStateOf(state, scan.wal, scan);
   const received = new Map<number, SchemaState | string>();
@@ -48,10 +53,15 @@ export async function judgeStart(
   });
   const writer = writerOf(member);
   const own = starts.find(({ version }) => version === writer) ?? starts.at(-1)!;
-  if (own.obstacle === undefined) {
-    const obstacle = 'the member was removed from the cluster';
-    return isOwnerRemoved(scan.wal, state) ? VERSIONS.map((version) => ({ version, obstacle })) : starts;
-  }
+  const [receivedIndex, installed] =
+    [...received].find(([at]) => at === startIndex(own.version, member)) ?? [];
+  const outcome = {
+    starts,
+    receivedIndex,
+    ...(typeof installed === 'object' && { alarms: installed.alarms }),
+  };
+  if (own.obstacle === undefined)
+    return isOwnerRemoved(scan.wal, state) ? noStart('the member was removed from the cluster') : outcome;
   const able = starts.filter(({ obstacle }) => obstacle === undefined).map(({ version }) => version);
   if (able.length === 0) found('log.start', 'fatal', `no server can start: ${own.obstacle}`);
   else
@@ -60,7 +70,12 @@ export async function judgeStart(
       'lossy',
       `etcd ${own.version} cannot start: ${own.obstacle} (${able.join(', ')} could)`,
     );
-  return starts;
+  return outcome;
+}
+
+/** Returns the outcome for an obstacle that stops every version. */
+export function noStart(obstacle: string): StartOutcome {
+  return { starts: VERSIONS.map((version) => ({ version, obstacle })) };
 }
 
 function obstacleInReceived(

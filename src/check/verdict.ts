@@ -17,14 +17,19 @@ export const TRIES = 3;
 const isCorruptAlarm = ({ code, severity }: Finding): boolean =>
   code === 'schema.corrupt' && severity !== 'note';
 
-type Judged = Pick<VerifyReport, 'path' | 'kind' | 'bytes' | 'facts' | 'starts' | 'origin'>;
+type Judged = Pick<
+  VerifyReport,
+  'path' | 'kind' | 'bytes' | 'facts' | 'starts' | 'alarms' | 'receivedIndex' | 'origin'
+>;
 
 /** Returns the report of a completed check. */
 export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {
   const verdict = findings.verdict();
   const hasPages = findings.layers().some(({ layer, status }) => layer === 'pages' && status !== 'skipped');
+  const alarms = [...new Set(rest.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...rest,
+    facts: { ...rest.facts, ...(alarms.length > 0 && { alarms }) },
     kind,
     verdict,
     // etcd can panic on any page, so a start is promised only after the pages were checked.
@@ -40,17 +45,15 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
 }
 
 /**
- * Returns the versions, consistent index, term and alarms as report facts. Unless `isComplete` is set, a missing field
- * may be lost, and does not show an old version.
+ * Returns the versions, consistent index and term as report facts. Unless `isComplete` is set, a missing field may be
+ * lost, and does not show an old version.
  */
 export function versionFacts(state: SchemaState, { isComplete }: { isComplete: boolean }): Facts {
   const version = unsupportedVersionOf(state, undefined) ?? schemaVersionOf(state);
   const hasMeta = isComplete && state.consistentIndex !== undefined;
   const storageVersion = state.storageVersion ?? (hasMeta ? `before 3.6 (schema of ${version})` : undefined);
-  const alarms = [...new Set(state.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...(storageVersion !== undefined && { storageVersion }),
-    ...(alarms.length > 0 && { alarms }),
     ...(state.clusterVersion ? { clusterVersion: state.clusterVersion } : {}),
     ...(state.consistentIndex === undefined ? {} : { consistentIndex: state.consistentIndex }),
     ...(state.term === undefined ? {} : { term: state.term }),
@@ -115,6 +118,7 @@ export function unreadable(
     totalBytes: 0,
     facts: {},
     starts: [],
+    alarms: [],
     next: { step: stepAfter(error) },
   };
 }

@@ -61,8 +61,8 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
   const report = { path, kind: input.kind, bytes: [], facts };
   const newer = state && newerVersionFinding(state, database!);
   if (newer) sink(newer);
-  const starts = newer ? [] : await checkWal({ ...report, input, state, sink, pacer });
-  return reportOf(findings, { ...report, starts });
+  const start = newer ? { starts: [] } : await checkWal({ ...report, input, state, sink, pacer });
+  return reportOf(findings, { ...report, ...start, alarms: start.alarms ?? state?.alarms ?? [] });
 }
 
 /** Reads the small buckets, and ignores damaged rows. Reports a database that cannot be opened. */

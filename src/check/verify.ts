@@ -31,7 +31,8 @@ import {
 import { assertEtcdBuckets, hasDatabaseRemains } from './file-cause.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
-import { checkSchema } from './schema.ts';
+import { checkSchema, alarmNote } from './schema.ts';
+import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 
@@ -139,7 +140,7 @@ class Pass {
   #facts: Facts = {};
   /** Whether the walk found all records and rows readable. */
   #isTreeIntact = false;
-  #starts: VerifyReport['starts'] = [];
+  #start: StartOutcome = { starts: [] };
   #origin: Origin | undefined;
 
   constructor({ path, input, options, findings }: Subject) {
@@ -170,8 +171,10 @@ class Pass {
     if (this.#hasWalCheck()) {
       if ((await this.#checkWal(database, state, pacer)) === CHANGED || hasChanged(database)) return CHANGED;
     }
+    const alarms = this.#start.alarms ?? state?.alarms ?? [];
+    this.#reportAlarms(alarms);
     await this.#options.checkFacts?.(this.#facts, (finding) => this.#findings.layer('file')(finding));
-    return this.#report(database);
+    return this.#report(database, alarms);
   }
 
   /** Reports the findings from unpacking in the first requested layer, since they may affect any layer. */
@@ -187,9 +190,11 @@ class Pass {
     return this.#input.memberDir !== undefined && this.#layers.has('log') && isSupported;
   }
 
-  #withAlarmRaised(finding: Finding): Finding {
-    const isRaised = finding.code === 'schema.corrupt' && this.#options.isAlarmDamage;
-    return isRaised ? { ...finding, severity: 'lossy' } : finding;
+  #reportAlarms(alarms: VerifyReport['alarms']): void {
+    for (const note of alarms.map(alarmNote)) {
+      const isDamage = note.code === 'schema.corrupt' && this.#options.isAlarmDamage;
+      this.#sink('schema')?.(isDamage ? { ...note, severity: 'lossy' } : note);
+    }
   }
 
   #sink(layer: Layer): ((finding: Finding) => void) | undefined {
@@ -206,11 +211,10 @@ class Pass {
     const input = { ...this.#input, walDir: this.#input.walDir! };
     const isComparable = this.#layers.has('content') && this.#isTreeIntact;
     const before = fingerprintOf(input);
-    const layer = this.#findings.layer('log');
-    const sink = (finding: Finding): void => layer(this.#withAlarmRaised(finding));
+    const sink = this.#findings.layer('log');
     const lineCount = this.#bytes.length;
     try {
-      this.#starts = await checkWal({
+      this.#start = await checkWal({
         input,
         source: isComparable ? source : undefined,
         state,
@@ -257,7 +261,7 @@ class Pass {
       // No layer can judge the data of a newer etcd.
       const isNewer = finding.code === 'schema.unsupported' && countsAsDamage(finding);
       const sink = sinks.schema ?? (isNewer ? this.#findings.layer([...this.#layers][0]!) : undefined);
-      sink?.(this.#withAlarmRaised(finding));
+      sink?.(finding);
     });
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost)
@@ -306,23 +310,24 @@ class Pass {
     return this.#findings.kept.some((finding) => finding.layer === 'pages' && damagesTree(finding));
   }
 
-  #report({ trailer }: Database): VerifyReport {
+  #report({ trailer }: Database, alarms: VerifyReport['alarms']): VerifyReport {
     const kind = this.#input.kind === 'backup' && !trailer ? 'database' : this.#input.kind;
     if (this.#input.memberDir && !this.#hasWalCheck()) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));
     if (!this.#layers.has('file') && kind === 'backup') {
       this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'skipped' });
     }
+    const { starts, receivedIndex } = this.#start;
     return reportOf(this.#findings, {
       path: this.#path,
       kind,
       bytes: this.#bytes,
       facts: this.#facts,
+      alarms,
+      receivedIndex,
       ...(this.#origin && { origin: this.#origin }),
       // etcd can panic on any damaged page. With page damage, list only the versions that certainly cannot start.
-      starts: this.#hasPageDamage()
-        ? this.#starts.filter(({ obstacle }) => obstacle !== undefined)
-        : this.#starts,
+      starts: this.#hasPageDamage() ? starts.filter(({ obstacle }) => obstacle !== undefined) : starts,
     });
   }
 }

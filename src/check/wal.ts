@@ -26,12 +26,11 @@ import { readSnap, type Snap } from '../member/snap-reader.ts';
 import { missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import type { SchemaState } from '../store/schema/state.ts';
-import { VERSIONS } from '../store/versions.ts';
 import { checkPosition } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
-import type { Facts, StartReport } from './report.ts';
+import type { Facts } from './report.ts';
 import { olderVersionFinding } from './schema.ts';
-import { judgeStart } from './start.ts';
+import { judgeStart, noStart, type StartOutcome } from './start.ts';
 
 export interface WalCheckOptions {
   input: WalPaths;
@@ -44,11 +43,8 @@ export interface WalCheckOptions {
   source?: Source | undefined;
 }
 
-/**
- * Checks the WAL and the raft snapshots. Returns the starting point of each etcd version, or an empty list if there is
- * no WAL.
- */
-export async function checkWal(options: WalCheckOptions): Promise<StartReport[]> {
+/** Checks the WAL and the raft snapshots. The outcome lists no starts if there is no WAL. */
+export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> {
   const { input, state, sink, bytes, facts } = options;
   const { walDir } = input;
   const found = (code: ErrorCode, severity: Severity, message: string, file = walDir, hint?: string): void =>
@@ -63,7 +59,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
       walDir,
       'pass --wal-dir if the WAL is elsewhere',
     );
-    return [];
+    return { starts: [] };
   }
   const { segments, others } = listSegments(walDir);
   checkOtherNames(others, options, found);
@@ -74,7 +70,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
       'fatal',
       `there is no segment in ${walDir}: a server would start a new cluster on this database`,
     );
-    return [];
+    return { starts: [] };
   }
   let isWhole = true;
   let isUndamaged = true;
@@ -92,30 +88,32 @@ export async function checkWal(options: WalCheckOptions): Promise<StartReport[]>
   if (older !== undefined) {
     sink(olderVersionFinding(older, walDir));
     addFacts(scan, facts);
-    return [];
+    return { starts: [] };
   }
-  const disagreement = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
-  const obstacle = checkLayout(input, found) ?? disagreement;
+  const compared = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
+  const obstacle = checkLayout(input, found) ?? compared.obstacle;
   checkSnapRecords(scan, input, found);
   reportUnreadable(unreadable, scan, sink);
   addFacts(scan, facts);
-  if (obstacle !== undefined) return VERSIONS.map((version) => ({ version, obstacle }));
-  return state
-    ? judgeStart(scan, state, found, (index) => readReceived(index, { wal, skipped }, options))
-    : [];
+  if (obstacle !== undefined) return noStart(obstacle);
+  if (!state) return { starts: [] };
+  const start = await judgeStart(scan, state, found, (index) =>
+    readReceived(index, { wal, skipped }, options),
+  );
+  return { alarms: compared.alarms, ...start };
 }
 
 /** Checks the database that came with the raft snapshot at `index`. Returns its schema, or why it is unusable. */
 async function readReceived(
   index: number,
   { wal, skipped }: { wal: EffectiveWal; skipped: SkippedFiles },
-  { input, pacer, sink }: WalCheckOptions,
+  { input, pacer }: WalCheckOptions,
 ): Promise<SchemaState | string> {
   const { checkReceived } = await import('./received-database.ts');
   const snapDir = join(input.memberDir!, 'snap');
   const line = skipped.get(receivedName(index));
   if (line) line.status = 'checked';
-  return checkReceived({ snapDir, index, wal, pacer, onAlarm: sink });
+  return checkReceived({ snapDir, index, wal, pacer });
 }
 
 /** The byte accounting of the files that were not read, by file name. */
@@ -163,11 +161,14 @@ function accountLog(reader: WalReader, bytes: ByteLine[]): void {
   if (rest > 0) bytes.push({ what: 'log, preallocated or unread', bytes: rest, status: 'skipped' });
 }
 
-/** Compares the database with the WAL. If an entry cannot be applied by any etcd version, returns the reason. */
-async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Promise<string | undefined> {
+/** Compares the database with the WAL. `obstacle` describes an entry that no etcd version can apply. */
+async function compareDatabase(
+  wal: EffectiveWal,
+  options: WalCheckOptions,
+): Promise<Pick<StartOutcome, 'alarms'> & { obstacle?: string | undefined }> {
   const { state: schema, source, facts, pacer } = options;
   if (schema && !source) checkPosition({ schema, wal, sink: options.sink });
-  if (!schema || !source) return undefined;
+  if (!schema || !source) return {};
   let obstacle: string | undefined;
   const sink: FindingSink = (finding) => {
     if (finding.code === 'agreement.entry') obstacle = finding.message;
@@ -183,7 +184,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
     facts.valuesWithoutChecksum &&= comparison.uncoveredCount;
     facts.keysCompared = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
   }
-  return obstacle;
+  return { obstacle, alarms: comparison?.alarms };
 }
 
 /** Term of a raft snapshot written by `snapshot restore`. A server never uses it: the first leader has term 2. */

@@ -197,6 +197,14 @@ export class OpenedInput implements Disposable {
     });
   }
 
+  /** Notifies the operator if the input is a directory, of which the command reads only the database. */
+  noteWalIgnored(): void {
+    if (!this.isDirectory || this.database === this.path) return;
+    this.context.notice?.(
+      `${this.name}: the WAL is neither compared with the database nor applied to it; save --data-dir does both`,
+    );
+  }
+
   /** Throws `CorruptError` if the archive or the LevelDB is damaged. */
   assertSound(): void {
     assertSound(this.damage, this.name);

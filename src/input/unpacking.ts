@@ -97,7 +97,10 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   }
   const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
   const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
-  const unsupported = damage.find(({ code, affects }) => code === 'bundle.entry' && affects === 'format');
+  const isOnlyChoice = writer.count === 0 && inner !== '';
+  const unsupported = damage.find(
+    ({ code, affects }) => code === 'bundle.entry' && (affects === 'format' || isOnlyChoice),
+  );
   if (writer.count === 0) {
     const relevant = damage.filter(({ code }) => code !== 'bundle.entry');
     assertSound(

@@ -7,7 +7,7 @@ import { closing } from '../bytes/closing.ts';
 import { isThere, listNames } from '../bytes/disk/directory.ts';
 import type { Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { assertAgreement, foreignWal, throwDamage, viewForComparison } from '../check/agreement.ts';
+import { assertAgreement, foreignWal, viewForComparison } from '../check/agreement.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { walkDatabase } from '../check/database.ts';
 import { checkSchema } from '../check/schema.ts';
@@ -17,7 +17,7 @@ import {
   type FindingSink,
   RefusedError,
   ToolError,
-  UnsupportedError,
+  throwDamage,
 } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
@@ -134,12 +134,7 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
     isForeignWal({ schema: stored, wal })
   )
     throw foreignWal({ file: path, wal });
-  if (first.code === 'schema.unsupported')
-    throw new UnsupportedError(first.code, first.message, {
-      where: { file: path },
-      hint: 'use a newer etcdkit',
-    });
-  const isUnknownVersion = stored !== undefined && schemaVersionOf(stored) === undefined;
+  const isUnknownVersion = first.code === 'schema.unsupported' || (stored && !schemaVersionOf(stored));
   if (isUnknownVersion || !reachesEnd(search, commit)) throw first;
   for (const [kind, openCandidate] of fallbacks(search, isContradiction(first) ? undefined : file)) {
     const choice = await attempt(() => qualify(kind, openCandidate(), search));

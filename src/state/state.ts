@@ -7,7 +7,6 @@ import { isThere } from '../bytes/disk/directory.ts';
 import type { Source } from '../bytes/disk/source.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { advised, withVerify } from '../check/advice.ts';
-import { throwDamage } from '../check/agreement.ts';
 import { checkSize } from '../check/database.ts';
 import {
   CorruptError,
@@ -16,6 +15,7 @@ import {
   findingOf,
   type FindingSink,
   ToolError,
+  throwDamage,
 } from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';

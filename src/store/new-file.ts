@@ -168,11 +168,10 @@ export async function whileSyncing(
 ): Promise<void> {
   const synced = disk.startSync(fd);
   synced.catch(() => {});
-  const source = openFile(path);
   try {
+    using source = openFile(path);
     await read(source);
   } finally {
-    source.close();
     await synced.catch(() => {});
   }
   await synced;

@@ -104,7 +104,14 @@ test('names an active alarm in the verdict line, and takes CORRUPT as damage', a
     member.apply({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm } });
     const dataDir = await member.directory();
     assert.match(summaryOf(await check(dataDir)), line);
-    assert.equal((await verify(dataDir)).damageCount, 0, 'the data can still be rescued');
+    const { damageCount, findings } = await verify(dataDir);
+    assert.equal(damageCount, 0, 'the data can still be rescued');
+    const notes = findings.filter(({ where }) => where.bucket === 'alarm');
+    assert.deepEqual(
+      notes.map(({ code }) => code),
+      [alarm === ALARM_TYPE.corrupt ? 'schema.corrupt' : 'schema.alarm'],
+    );
+    assert.match(notes[0]!.message, /^alarm \w+ of member 1 is active, and survives a restore$/);
   }
 });
 

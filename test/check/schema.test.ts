@@ -6,7 +6,6 @@ import { checkSchema } from '../../src/check/schema.ts';
 import { labelWhere, type Severity } from '../../src/errors.ts';
 import { user } from '../../src/format/proto/authpb.ts';
 import { encodeConfState } from '../../src/format/proto/member-json.ts';
-import { alarmMember } from '../../src/format/proto/rpcpb.ts';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import {
@@ -152,18 +151,6 @@ describeCases('the cluster', [
     'note',
     /a downgrade to 3\.5\.0 is enabled/,
     cluster({ downgrade: '{"target-version":"3.5.0","enabled":true}' }),
-  ],
-  [
-    'schema.alarm',
-    'note',
-    /alarm NOSPACE of member 8e9e05c52164694d is active, and survives a restore/,
-    { buckets: { alarm: [[alarmMember.encode({ memberId: MEMBER.id, alarm: 1 }), text('')]] } },
-  ],
-  [
-    'schema.corrupt',
-    'note',
-    /alarm CORRUPT of member abc/,
-    { buckets: { alarm: [[alarmMember.encode({ memberId: 0xabcn, alarm: 2 }), text('')]] } },
   ],
 ]);
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { role } from '../../src/format/proto/authpb.ts';
@@ -203,4 +203,48 @@ test('reports an alarm that only the WAL holds', async (t) => {
   member.append({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.corrupt } });
   const dataDir = await member.directory();
   assert.deepEqual(exitCodesOf(['verify', dataDir], ['upgrade', 'check', dataDir, '--to', '3.6']), [3, 3]);
+});
+
+test('does not report an alarm that the WAL has cleared', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const alarm = { memberId: 1n, alarm: ALARM_TYPE.corrupt };
+  member.apply({ alarm: { action: ALARM_ACTION.activate, ...alarm } });
+  member.append({ alarm: { action: ALARM_ACTION.deactivate, ...alarm } });
+  const dataDir = await member.directory();
+  assert.deepEqual(exitCodesOf(['verify', dataDir], ['upgrade', 'check', dataDir, '--to', '3.6']), [0, 0]);
+});
+
+test('does not migrate a database that etcd would replace', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'));
+  const dataDir = await member.directory();
+  member.apply(put('b'));
+  await member.sendSnapshot(dataDir, { isPending: true });
+  const migrate = ['migrate', '--data-dir', dataDir, '--target-version', '3.7'];
+  assert.deepEqual(exitCodesOf(migrate, [...migrate, '--dry-run']), [4, 4]);
+});
+
+test('finds a damaged page in a migration that writes nothing', async (t) => {
+  const member = await SimulatedMember.start(t);
+  for (let i = 0; i < 400; i++) member.apply(put(`key-${i}`));
+  const dataDir = await member.directory();
+  const bytes = readFileSync(databasePath(dataDir));
+  const page = bytes.lastIndexOf('key-200') & ~4095;
+  writeFileSync(databasePath(dataDir), bytes.fill(0, page, page + 4096));
+  const migrate = ['migrate', '--data-dir', dataDir, '--force', '--target-version'];
+  assert.deepEqual(exitCodesOf([...migrate, '3.6'], [...migrate, '3.7', '--dry-run']), [3, 3]);
+});
+
+test('says that status does not read the WAL of a directory', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  assert.match(runProgram(['status', dataDir]).stderr, /the WAL is neither compared/);
+  assert.equal(runProgram(['status', databasePath(dataDir)]).stderr, '');
+});
+
+test('names the reason for which a selected hard link is not read', (t) => {
+  const directory = scratch(t);
+  writeFileSync(join(directory, 'a.db'), readFixture('snap/snap-3.6.db'));
+  linkSync(join(directory, 'a.db'), join(directory, 'b.db'));
+  execFileSync('tar', ['-cf', 'all.tar', 'a.db', 'b.db'], { cwd: directory });
+  assert.match(runProgram(['verify', join(directory, 'all.tar/b.db')]).stdout, /not a regular file \(link\)/);
 });

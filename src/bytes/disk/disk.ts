@@ -115,3 +115,22 @@ export function realDisk(): Disk {
       }),
   };
 }
+
+/** Creates a file with this content, and syncs it. Throws `io.exists` if the path is taken. */
+export function writeSynced(disk: Disk, path: string, content: Uint8Array, mode: number): void {
+  changeSynced(disk, disk.create(path, mode), (fd) => disk.write(fd, content, 0));
+}
+
+/** Cuts an existing file to `sizeBytes`, and syncs it. */
+export function truncateSynced(disk: Disk, path: string, sizeBytes: number): void {
+  changeSynced(disk, disk.openForUpdate(path), (fd) => disk.truncate(fd, sizeBytes));
+}
+
+function changeSynced(disk: Disk, fd: number, change: (fd: number) => void): void {
+  try {
+    change(fd);
+    disk.sync(fd);
+  } finally {
+    disk.close(fd);
+  }
+}

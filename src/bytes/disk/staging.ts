@@ -9,7 +9,7 @@ import { existsSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { ToolError } from '../../errors.ts';
 import { entryAt } from './directory.ts';
-import type { Disk, Owner } from './disk.ts';
+import { type Disk, type Owner, writeSynced } from './disk.ts';
 import { ioError } from './io-error.ts';
 import { type Lock, lockExclusive, type LockOptions } from './lock.ts';
 import { ownedDisk } from './ownership.ts';
@@ -309,13 +309,7 @@ class StagedDirectory implements Staged {
 
   /** Writes and syncs a new file. Throws `io.exists` if the name is taken. */
   add(name: string, content: Uint8Array): void {
-    const fd = this.#disk.create(join(this.temporary, name), FILE_MODE);
-    try {
-      this.#disk.write(fd, content, 0);
-      this.#disk.sync(fd);
-    } finally {
-      this.#disk.close(fd);
-    }
+    writeSynced(this.#disk, join(this.temporary, name), content, FILE_MODE);
   }
 
   prepare(): void {

@@ -8,6 +8,7 @@ import {
   ALARM_NAMES,
   type InternalRaftRequest,
   type RequestOp,
+  type AlarmMember,
 } from '../../format/proto/rpcpb.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
@@ -20,7 +21,6 @@ import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { isSemanticVersion, schemaTraitsOf } from '../../store/schema/state.ts';
-import { alarmNote } from '../schema.ts';
 import type { Subject } from './subject.ts';
 import { flatten, v3RequestOf, writeOf } from './writes.ts';
 
@@ -34,10 +34,13 @@ interface Trial {
   appliesWrites: boolean;
 }
 
-/** Reports the first entry on which etcd would panic, and the alarms that the entries raise. */
-export async function checkRemaining(subject: Subject, appliesWrites = false): Promise<void> {
+/** Reports the first entry on which etcd would panic. Returns the alarms that are active after the entries before it. */
+export async function checkRemaining(
+  subject: Subject,
+  appliesWrites = false,
+): Promise<readonly AlarmMember[]> {
   const { rows, schema, wal, sink, pacer } = subject;
-  if (wal.lastIndex <= (schema.consistentIndex ?? 0)) return;
+  if (wal.lastIndex <= (schema.consistentIndex ?? 0)) return schema.alarms;
   const backend = new Overlay(rows);
   const keys = appliesWrites ? await MvccStore.open(backend, pacer) : new MvccStore(backend);
   const applier = new Applier(backend, keys, { hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST });
@@ -54,12 +57,12 @@ export async function checkRemaining(subject: Subject, appliesWrites = false): P
     if (problem === DEPENDS_ON_KEYS) return await checkRemaining(subject, true);
     if (problem !== undefined) {
       const message = `etcd cannot apply entry ${entry.index}: ${problem}`;
-      return sink({ code: 'agreement.entry', severity: 'fatal', where: entry.at, message });
+      sink({ code: 'agreement.entry', severity: 'fatal', where: entry.at, message });
+      break;
     }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
-  for (const raised of applier.alarms())
-    if (!schema.alarms.some(({ alarm }) => alarm === raised.alarm)) sink(alarmNote(raised));
+  return applier.alarms();
 }
 
 const DEPENDS_ON_KEYS = Symbol('depends on the keys');

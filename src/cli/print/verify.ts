@@ -159,7 +159,7 @@ export function findingJson(finding: Finding): ReportValue {
   return { ...finding, affects: undefined, where: labelWhere(finding.where) };
 }
 
-/** Returns the report as JSON has it. */
-export function verifyJson(report: VerifyReport): object {
+/** Returns the report as JSON has it. JSON names the alarms in `facts`. */
+export function verifyJson({ alarms: _, receivedIndex: __, ...report }: VerifyReport): object {
   return { ...report, findings: report.findings.map(findingJson), next: adviceText(report.next) };
 }

@@ -30,6 +30,14 @@ const DEFAULT_LIMITS: ArchiveLimits = { sizeBytesMax: 256 * 2 ** 30, ratioMax: 2
  */
 const RATIO_FREE_BYTES = 2 ** 30;
 
+/** Returns whether a reader rejects an archive for its compression ratio. */
+export function exceedsRatio(
+  { unpackedBytes, packedBytes }: { unpackedBytes: number; packedBytes: number },
+  ratioMax = DEFAULT_LIMITS.ratioMax,
+): boolean {
+  return unpackedBytes > Math.max(RATIO_FREE_BYTES, ratioMax * packedBytes);
+}
+
 /** Names of files that are certainly not data of etcd. */
 const TEXT_NAME = /\.(?:json|log|md|mount|service|txt|ya?ml)$|(?:^|\/)readme$/i;
 const NAME_SHOWN_MAX = 200;
@@ -88,7 +96,7 @@ export class Archive {
       throw this.#bomb(`it unpacks to more than ${sizeBytesMax} bytes`);
     }
     const packedBytes = this.sizeBytes();
-    if (this.#unpackedBytes > RATIO_FREE_BYTES && this.#unpackedBytes > ratioMax * packedBytes) {
+    if (exceedsRatio({ unpackedBytes: this.#unpackedBytes, packedBytes }, ratioMax)) {
       throw this.#bomb(
         `${packedBytes} bytes unpack to more than ${this.#unpackedBytes}, over ${ratioMax} times as much`,
       );

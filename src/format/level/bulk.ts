@@ -4,7 +4,7 @@
  * be built inside the directory of the database that they replace.
  */
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk/disk.ts';
+import { type Disk, writeSynced } from '../../bytes/disk/disk.ts';
 import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
 import { ToolError } from '../../errors.ts';
 import { fileNumber } from './layout.ts';
@@ -125,13 +125,7 @@ export class LevelBulkWriter {
   }
 
   #writeFile(name: string, content: Uint8Array): void {
-    const fd = this.#disk.create(join(this.#path, name), FILE_MODE);
-    try {
-      this.#disk.write(fd, content, 0);
-      this.#disk.sync(fd);
-    } finally {
-      this.#disk.close(fd);
-    }
+    writeSynced(this.#disk, join(this.#path, name), content, FILE_MODE);
   }
 
   /** Closes all files without completing the database. */

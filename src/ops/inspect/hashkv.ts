@@ -2,8 +2,7 @@
 import { isThere } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
-import { throwDamage } from '../../check/agreement.ts';
-import { CorruptError } from '../../errors.ts';
+import { CorruptError, throwDamage } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
 import type { Context } from '../../input/context.ts';

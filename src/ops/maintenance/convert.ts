@@ -9,7 +9,7 @@ import { commit, stagedList, type StagedDirectory, stageWithin } from '../../byt
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
-import { CorruptError, RefusedError, UsageError } from '../../errors.ts';
+import { CorruptError, UsageError } from '../../errors.ts';
 import {
   type DataDir,
   DATABASE_NAME,
@@ -31,6 +31,7 @@ import { assertAbsent, assertOutside } from '../output-path.ts';
 import { copyFile } from '../snapshot/restore/database.ts';
 import { assertFree } from '../snapshot/restore/target.ts';
 import { type DatabaseTarget, engineOf, ENGINES, type MaintenanceEngine } from './rewrite/engines.ts';
+import { assertNothingReceived } from './rewrite/exclusive.ts';
 
 export interface ConvertOptions {
   /** A backup, a database of either engine, or the data directory of a stopped member. */
@@ -144,7 +145,7 @@ async function convertMember(
   const files = member.entries.filter(({ kind }) => kind === 'segment' || kind === 'snapshot');
   if (!files.some(({ kind }) => kind === 'segment')) throw missingLog(member);
   for (const path of [input.database, ...files.map((file) => file.path)]) assertStopped(path);
-  assertNothingReceived(member);
+  assertNothingReceived(join(member.memberPath, SNAP_DIRECTORY));
   const around = { memberDir: member.memberPath, walDir: member.walPath };
   const fingerprint = fingerprintOf(around);
   using staged = stagedList<StagedDirectory>();
@@ -172,23 +173,6 @@ function missingLog({ walPath }: DataDir): CorruptError {
     where: { file: walPath },
     hint: 'use --wal-dir if the WAL is elsewhere, or pass member/snap/db to convert only the database',
   });
-}
-
-/**
- * Throws if the member has received a database from the leader but has not installed it yet. The received database may
- * be newer than the member's own.
- */
-function assertNothingReceived({ entries }: DataDir): void {
-  const received = entries.find(({ kind }) => kind === 'received-database');
-  if (!received) return;
-  throw new RefusedError(
-    'log.start',
-    `${received.path} came from a leader, and may be newer than the database`,
-    {
-      where: { file: received.path },
-      hint: 'start etcd on the directory once: it installs or removes the file',
-    },
-  );
 }
 
 async function convertDatabase(

@@ -51,10 +51,7 @@ function planOf(input: OpenedInput, target: DefragTarget): { path: string; outpu
   assertOutside(target.output, target.file);
   // The copy would lack the later writes, and is made to replace the file.
   if (input.isFile && input.kind !== 'backup' && input.isLocked()) throw runningMember(path);
-  if (input.isDirectory && path !== input.path)
-    input.context.notice?.(
-      `${input.name}: the copy lacks any writes that only the WAL holds; save --data-dir applies them`,
-    );
+  input.noteWalIgnored();
   return { path, output: target.output };
 }
 

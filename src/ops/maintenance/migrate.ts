@@ -5,13 +5,14 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { closing } from '../../bytes/closing.ts';
 import { isLockedByOther, type Lock } from '../../bytes/disk/lock.ts';
 import { identityOf } from '../../bytes/disk/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
-import { checkAgreement, throwDamage } from '../../check/agreement.ts';
-import { CorruptError, type FindingSink, RefusedError } from '../../errors.ts';
+import { checkAgreement } from '../../check/agreement.ts';
+import { CorruptError, type FindingSink, RefusedError, throwDamage } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
@@ -24,13 +25,14 @@ import { obstaclesTo } from '../../member/upgrade.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { checkBucketsExist, openDatabase } from '../../store/database.ts';
+import { BOLT_DRY_RUN, rewrite } from '../../store/rewrite.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { stageSegment, stageSnap } from './migrate/files.ts';
 import { type MigrationPlan, planAll } from './migrate/plan.ts';
 import { engineOf } from './rewrite/engines.ts';
-import { assertDatabase, assertNoWriter, lockDatabase } from './rewrite/exclusive.ts';
+import { assertDatabase, assertNoWriter, lockDatabase, assertNothingReceived } from './rewrite/exclusive.ts';
 import { removeLeftovers } from './rewrite/replacement.ts';
 
 export interface MigrateOptions {
@@ -95,6 +97,7 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   const schema = readDatabaseSchema(paths.database);
   const from = detectSchema(schema, paths.database);
   assertBucketsExist(paths.database);
+  if (!options.force) assertNothingReceived(snapDir, schema.consistentIndex);
   const isUpToDate = compareMinor(from, options.target) === 0;
   if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
   const report: MigrateReport = {
@@ -145,12 +148,19 @@ async function migrateMember(job: Job, options: MigrateOptions, context: Context
     context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');
   for (const obstacle of report.remaining)
     context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
+  if (options.isDryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
   if (options.isDryRun) return;
   pacer.check();
   removeLeftovers(context.disk, paths);
   if (plan.edits.size === 0 && !plan.fix) return;
   await write(plan, job, wal, options, context);
   logDone(plan, options.target, context);
+}
+
+/** Throws the damage that a copy of the database would find. */
+async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
+  using database = closing(engineOf(path).open(path));
+  await rewrite(database.source, undefined, BOLT_DRY_RUN, pacer);
 }
 
 /** Throws if database and WAL disagree. With `force` the disagreement becomes a note. */

@@ -50,6 +50,7 @@ const SHOWN_ERRORS = 20;
 export async function snapshotStatus(path: string, context: Context): Promise<StatusReport> {
   using input = await openInput(path, {}, context);
   input.assertSound();
+  input.noteWalIgnored();
   const status = statusOf(input).catch(async (error: unknown) => {
     throw await withFileCause(error, input, new Pacer({ signal: context.signal }));
   });

@@ -4,12 +4,13 @@
  */
 import { isSea } from 'node:sea';
 import type { ClassicLevel } from 'classic-level';
+import { closing } from '../../bytes/closing.ts';
 import { listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import { stageDirectory } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { CorruptError, type Finding, RefusedError, ToolError, UnsupportedError } from '../../errors.ts';
+import { CorruptError, RefusedError, ToolError, UnsupportedError, throwDamage } from '../../errors.ts';
 import { dropCutEdit, type LevelRow, LevelView } from '../../store/backend/level-files.ts';
 
 type Level = ClassicLevel<Uint8Array, Uint8Array>;
@@ -161,11 +162,9 @@ export class LevelDatabase {
    * next write fails instead.
    */
   async compact(): Promise<void> {
-    const view = LevelView.open(this.path);
-    try {
+    {
+      using view = closing(LevelView.open(this.path));
       await view.directory.check(throwDamage, new Pacer());
-    } finally {
-      view.close();
     }
     await this.#level.compactRange(new Uint8Array(), LAST_KEY);
   }
@@ -191,10 +190,6 @@ async function levelMaker(): Promise<(path: string) => Level> {
     cacheSize: CACHE_BYTES,
   };
   return (path) => new ClassicLevel(path, options);
-}
-
-function throwDamage({ code, severity, message, where }: Finding): void {
-  if (severity !== 'note') throw new CorruptError(code, message, { where });
 }
 
 /** Converts an error of classic-level to a `ToolError`. */

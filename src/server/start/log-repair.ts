@@ -3,7 +3,7 @@
  * etcd v3.6 server/storage/wal/repair.go.
  */
 import { existsSync } from 'node:fs';
-import type { Disk } from '../../bytes/disk/disk.ts';
+import { type Disk, truncateSynced } from '../../bytes/disk/disk.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { Cut } from '../../member/startup-files.ts';
@@ -23,18 +23,12 @@ export async function repairLog({ path, offset, reason }: Cut, { disk, pacer, lo
   log?.warn({ path, offset, reason }, 'repairing a torn write at the end of the WAL');
   if (existsSync(broken)) disk.remove(broken);
   await copy(path, broken, { disk, pacer });
-  const fd = disk.openForUpdate(path);
-  try {
-    disk.truncate(fd, offset);
-    disk.sync(fd);
-  } finally {
-    disk.close(fd);
-  }
+  truncateSynced(disk, path, offset);
   log?.info({ path, copy: broken }, 'repaired');
 }
 
 async function copy(from: string, to: string, { disk, pacer }: Tools): Promise<void> {
-  const source = openFile(from);
+  using source = openFile(from);
   const fd = disk.create(to, SEGMENT_MODE);
   try {
     const chunk = new Uint8Array(Math.min(CHUNK_SIZE, source.size));
@@ -49,6 +43,5 @@ async function copy(from: string, to: string, { disk, pacer }: Tools): Promise<v
     disk.sync(fd);
   } finally {
     disk.close(fd);
-    source.close();
   }
 }

@@ -4,7 +4,7 @@
  * also exports the row encoding and the bulk writer.
  */
 import { listNames } from '../../bytes/disk/directory.ts';
-import type { Disk } from '../../bytes/disk/disk.ts';
+import { type Disk, truncateSynced } from '../../bytes/disk/disk.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
 import { CorruptError, findingOf, type FindingSink } from '../../errors.ts';
 import { manifestAt } from '../../format/level-current.ts';
@@ -152,12 +152,6 @@ export function dropCutEdit(disk: Disk, path: string): boolean {
   const at = cutWriteAt(manifest);
   manifest.close();
   if (at === undefined) return false;
-  const fd = disk.openForUpdate(manifest.name);
-  try {
-    disk.truncate(fd, at);
-    disk.sync(fd);
-  } finally {
-    disk.close(fd);
-  }
+  truncateSynced(disk, manifest.name, at);
   return true;
 }

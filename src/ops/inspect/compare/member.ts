@@ -8,7 +8,7 @@ import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
-import { parseSnapName, parseReceivedName, receivedName } from '../../../format/snap/file.ts';
+import { parseSnapName, receivedName } from '../../../format/snap/file.ts';
 import { listSegments } from '../../../format/wal/reader.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import { voterIdsOf } from '../../../member/membership.ts';
@@ -76,7 +76,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const { name: path, files } = input;
   // Every member stores a CORRUPT alarm, and the comparison shows which of them is damaged.
   const report = await verifyOpened(input, { isAlarmDamage: false });
-  const { kind, verdict, damageCount, findings, facts, totalBytes } = report;
+  const { kind, verdict, damageCount, findings, facts, totalBytes, alarms } = report;
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });
   const isPartMissing = damage?.code === 'io.not-found' && files.memberDir !== undefined;
@@ -85,11 +85,9 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
 
   const isRead = totalBytes > 0;
   const snapNames = files.memberDir === undefined ? [] : listNames(join(files.memberDir, SNAP_DIRECTORY));
-  const receivedIndex = snapNames
-    .flatMap((name) => parseReceivedName(name) ?? [])
-    .findLast((index) => damageCount === 0 && facts.consistentIndex! < index && index <= facts.logCommit!);
+  const receivedIndex = damageCount === 0 ? report.receivedIndex : undefined;
   const stored = isRead ? readStored(comparedPathOf(input, receivedIndex)) : undefined;
-  const { members = [], removedMembers = [], alarms = [] } = stored?.schema ?? {};
+  const { members = [], removedMembers = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];
   const lastRevision =

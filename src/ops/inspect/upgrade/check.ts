@@ -109,7 +109,7 @@ async function checkOpened(
     ...(member instanceof ToolError ? [unreadable(member, situation)] : []),
     ...judgeOtherFiles(data.starts, whole?.state, situation),
     ...judgeFiles(read, situation, learnersMax),
-    ...judgeState(read, { to, quotaBytes }),
+    ...judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes }),
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
     ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount }, ask) : []),
   ];

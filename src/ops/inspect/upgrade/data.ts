@@ -15,7 +15,7 @@ const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 export async function judgeData(
   { input, isRunning, member }: UpgradeInput,
   { signal, progress }: Context,
-): Promise<{ isChecked: boolean; findings: Finding[]; starts?: VerifyReport['starts'] }> {
+): Promise<{ isChecked: boolean; findings: Finding[] } & Partial<Pick<VerifyReport, 'starts' | 'alarms'>>> {
   if (isRunning) return { isChecked: false, findings: [] };
   const report = await verify(input.memberDir ?? input.database, {
     walDir: input.walDir,
@@ -24,21 +24,13 @@ export async function judgeData(
     progress: progress?.('checking the data'),
   });
   const isWalReported = member instanceof ToolError;
-  const [first, ...rest] = report.findings
-    .map(withLaterAlarm)
-    .filter(
-      ({ severity, layer, code }) =>
-        severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'log'),
-    );
-  if (!first)
-    return { isChecked: report.verdict !== 'CHANGED WHILE READ', findings: [], starts: report.starts };
+  const [first, ...rest] = report.findings.filter(
+    ({ severity, layer, code }) =>
+      severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'log'),
+  );
+  const { verdict, starts, alarms } = report;
+  if (!first) return { isChecked: verdict !== 'CHANGED WHILE READ', findings: [], starts, alarms };
   const { code, severity, where, message } = first;
   const others = rest.length > 0 ? `, and ${rest.length} more` : '';
   return { isChecked: true, findings: [{ code, severity, where, message: `${message}${others}` }] };
-}
-
-/** The caller judges the alarms in the database, but not those that only the WAL or a received database holds. */
-function withLaterAlarm(finding: VerifyReport['findings'][number]): typeof finding {
-  const isLaterAlarm = finding.layer === 'log' && finding.where.bucket === 'alarm';
-  return isLaterAlarm ? { ...finding, code: 'upgrade.alarm', severity: 'lossy' } : finding;
 }

@@ -4,7 +4,7 @@
  */
 import { type Finding, ToolError } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
-import { ALARM_NAMES } from '../../../format/proto/rpcpb.ts';
+import { ALARM_NAMES, type AlarmMember } from '../../../format/proto/rpcpb.ts';
 import { clusterOf } from '../../../member/membership.ts';
 import type { Downgrade } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, traitsOf, type Version } from '../../../store/versions.ts';
@@ -17,11 +17,15 @@ interface Goal {
 }
 
 /** Returns a finding for each problem that would persist. The caller sets the `where` field of the findings. */
-export function judgeState(input: UpgradeInput, { to, quotaBytes }: Goal): Finding[] {
+export function judgeState(
+  input: UpgradeInput,
+  alarms: readonly AlarmMember[],
+  { to, quotaBytes }: Goal,
+): Finding[] {
   return [
     ...judgeOwner(input),
     ...judgeDowngrade(input, to),
-    ...judgeAlarms(input, to),
+    ...judgeAlarms(alarms, to),
     ...judgeSize(input, quotaBytes),
   ];
 }
@@ -73,9 +77,9 @@ function newestDowngrade({ schema, member }: UpgradeInput): Downgrade | undefine
   return later.findLast(({ index }) => index > consistentIndex) ?? schema.downgrade;
 }
 
-function judgeAlarms({ schema }: UpgradeInput, to: Version): Finding[] {
+function judgeAlarms(alarms: readonly AlarmMember[], to: Version): Finding[] {
   // An alarm of another type has no effect on requests.
-  const effective = schema.alarms.filter(({ alarm }) => alarm in ALARM_NAMES);
+  const effective = alarms.filter(({ alarm }) => alarm in ALARM_NAMES);
   return effective.map(({ memberId, alarm }) => {
     const name = ALARM_NAMES[alarm];
     const refused = name === 'CORRUPT' ? 'every request' : 'every write';

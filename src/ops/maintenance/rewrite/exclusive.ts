@@ -3,10 +3,12 @@
  * waiting for the lock has already opened the old file. It would keep using that file after the replacement, and all
  * its writes would be lost.
  */
-import { entryAt, isThere } from '../../../bytes/disk/directory.ts';
+import { join } from 'node:path';
+import { entryAt, isThere, listNames } from '../../../bytes/disk/directory.ts';
 import { isLockedByOther, type Lock, lockExclusive, type LockOptions } from '../../../bytes/disk/lock.ts';
 import { type FileIdentity, identityOf, writersOf } from '../../../bytes/disk/open-file-holders.ts';
 import { RefusedError, ToolError, UsageError } from '../../../errors.ts';
+import { parseReceivedName } from '../../../format/snap/file.ts';
 import type { Context } from '../../../input/context.ts';
 import { levelLockOf } from '../../../member/locate.ts';
 import { engineAt } from '../../../store/backend/engine-name.ts';
@@ -20,6 +22,17 @@ export function assertDatabase(path: string): void {
     });
   if (!entryAt(path)?.isFile() && engineAt(path) !== 'level')
     throw new UsageError('io.not-a-file', `${path} is not a regular file`);
+}
+
+/** Throws `log.start` if etcd may replace the database at its start, by one that it has received from the leader. */
+export function assertNothingReceived(snapDir: string, consistentIndex = 0): void {
+  const name = listNames(snapDir).find((one) => (parseReceivedName(one) ?? 0) > consistentIndex);
+  if (name === undefined) return;
+  const file = join(snapDir, name);
+  throw new RefusedError('log.start', `${file} came from a leader, and may be newer than the database`, {
+    where: { file },
+    hint: 'start etcd on the directory once: it installs or removes the file',
+  });
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Disk } from '../../../bytes/disk/disk.ts';
+import { type Disk, writeSynced } from '../../../bytes/disk/disk.ts';
 import { openFile, prefixOf } from '../../../bytes/disk/source.ts';
 import { encodeMember, type Member } from '../../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../format/proto/raftpb.ts';
@@ -44,13 +44,7 @@ function writeSnap(disk: Disk, { cluster, target, snapDir }: RestoredFiles): voi
   const place = { term: RESTORE_TERM, index: members.length };
   const data = v2StoreBytes({ members, removedMembers: [] }, target);
   const bytes = snapBytes({ ...place, confState: plannedConfState(members), data }, TRAITS[target].zeros);
-  const fd = disk.create(snapPath(snapDir, place), SNAP_MODE);
-  try {
-    disk.write(fd, bytes, 0);
-    disk.sync(fd);
-  } finally {
-    disk.close(fd);
-  }
+  writeSynced(disk, snapPath(snapDir, place), bytes, SNAP_MODE);
 }
 
 /** Writes the first WAL segment and returns the number of bytes written. The rest of the file is sparse. */

@@ -3,10 +3,9 @@ import { fstatSync, statSync } from 'node:fs';
 import { FileSource, type Source } from '../../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../../bytes/hash/sha256.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
-import { throwDamage } from '../../../check/agreement.ts';
 import { walkDatabase } from '../../../check/database.ts';
 import { checkSchema } from '../../../check/schema.ts';
-import { CorruptError, type FindingSink, ToolError, UnsupportedError } from '../../../errors.ts';
+import { CorruptError, type FindingSink, ToolError, UnsupportedError, throwDamage } from '../../../errors.ts';
 import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { assertMetas } from '../../../format/bolt/meta.ts';
@@ -152,10 +151,7 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
 export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Promise<void> {
   assertMetas(source, bolt.metas);
   const report: FindingSink = (finding) => {
-    const { code, message, where, severity } = finding;
-    if (code === 'schema.unsupported' && severity !== 'note')
-      throw new UnsupportedError(code, message, { where });
-    if (code !== 'schema.membership') throwDamage(finding);
+    if (finding.code !== 'schema.membership') throwDamage(finding);
   };
   // The copy checks the pages of the records, and does not use the freelist.
   const pages: FindingSink = (finding) => {
