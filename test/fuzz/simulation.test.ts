@@ -12,28 +12,31 @@ import { describeInput, type Input, writeInput } from './simulation/files.ts';
 import { drawHistory, flush, simulate, write } from './simulation/history.ts';
 import { describeRecovery, runRecovery } from './simulation/recovery.ts';
 import { isSameState } from './simulation/state.ts';
-import { ONLY_TRY, runTries, Tally } from './simulation/tries.ts';
+import { ONLY_TRY, runTries, SCENARIOS, Tally } from './simulation/tries.ts';
 
-const TRY_COUNT = isFull ? 20_000 : 500;
+/** Tries of the first scenario, and of each other one. */
+const [TRY_COUNT, OTHER_TRY_COUNT] = isFull ? [20_000, 2000] : [500, 100];
 /** Tries in one test. The runner ends a process that is silent for too long. */
 const BATCH_SIZE = 500;
 const VERIFIED_HISTORY_COUNT = isFull ? 100 : 6;
 const NIGHT_COUNT = 14;
 
-describe('keeps the promise of each verdict, and the five properties', () => {
-  const tally = new Tally();
-  const end = ONLY_TRY === undefined ? TRY_COUNT : 1;
-  for (let start = 0; start < end; start += BATCH_SIZE) {
-    test(`in the tries from ${ONLY_TRY ?? start}`, async (t) => {
-      for await (const report of runTries(BATCH_SIZE, start)) {
-        tally.add(report);
-        if (report.faults.some(({ excuse }) => !excuse)) assert.fail(report.describe());
-        if (ONLY_TRY !== undefined) t.diagnostic(report.describe());
-      }
-      if (start + BATCH_SIZE >= end) for (const line of tally.lines()) t.diagnostic(line);
-    });
-  }
-});
+for (const { name, start: first } of ONLY_TRY === undefined ? SCENARIOS : SCENARIOS.slice(0, 1)) {
+  describe(`keeps the promise of each verdict, and the five properties, with ${name}`, () => {
+    const tally = new Tally();
+    const end = ONLY_TRY === undefined ? first + (first === 0 ? TRY_COUNT : OTHER_TRY_COUNT) : 1;
+    for (let start = first; start < end; start += BATCH_SIZE) {
+      test(`in the tries from ${ONLY_TRY ?? start}`, async (t) => {
+        for await (const report of runTries(Math.min(BATCH_SIZE, end - start), start)) {
+          tally.add(report);
+          if (report.faults.some(({ excuse }) => !excuse)) assert.fail(report.describe());
+          if (ONLY_TRY !== undefined) t.diagnostic(report.describe());
+        }
+        if (start + BATCH_SIZE >= end) for (const line of tally.lines()) t.diagnostic(line);
+      });
+    }
+  });
+}
 
 /** Tries that have failed, by seed. A change of the generator makes them draw other cases. */
 const FIXED_TRIES: Record<number, number[]> = {
@@ -52,6 +55,8 @@ const FIXED_TRIES: Record<number, number[]> = {
   32: [4062],
   33: [828, 1211],
   34: [589],
+  36: [1052],
+  40: [1_000_210],
   397345995: [
     1169, 2445, 3028, 3970, 4286, 6026, 8209, 9106, 9986, 10031, 10721, 11425, 11817, 12259, 12610, 14250,
     15213, 16104, 16884, 17605, 18922,
@@ -71,7 +76,10 @@ for (const [seed, numbers] of ONLY_TRY === undefined ? Object.entries(FIXED_TRIE
 
 test('simulates files that are GOOD for verify', async (t) => {
   for (let history = 0; history < VERIFIED_HISTORY_COUNT; history++) {
-    const { directories, archive, steps } = (await drawHistory(randomFor(SEED, 0, history))).at(-1)!;
+    const { workload } = SCENARIOS[history % SCENARIOS.length]!;
+    const { directories, archive, steps } = (await drawHistory(randomFor(SEED, 0, history), workload)).at(
+      -1,
+    )!;
     const folder = scratch(t);
     for (const [i, input] of [...directories, ...archive].entries()) {
       writeInput(join(folder, `${i}`), input);

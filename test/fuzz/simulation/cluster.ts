@@ -23,7 +23,7 @@ import { scratch } from '../../support/scratch.ts';
 import { type Request, type Scope, SimulatedMember, UNSYNCED_DISK } from '../../support/simulated-member.ts';
 import { backupOf, DIGEST_SIZE, type Input } from './files.ts';
 import { RaftMember, ZEROS } from './raft-member.ts';
-import { drawRequest } from './requests.ts';
+import type { Workload } from './requests.ts';
 import { stateOf, type TrueEntry, viewOf } from './state.ts';
 
 /** A time at which a disaster can strike. */
@@ -50,6 +50,7 @@ export class SimulatedCluster {
   members: RaftMember[] = [];
   readonly #scope: Scope;
   readonly #random: Random;
+  readonly #workload: Workload;
   readonly #committed = new Set<TrueEntry>();
   /** The entries of the leader, and the state after them. */
   #entries: TrueEntry[] = [];
@@ -62,9 +63,10 @@ export class SimulatedCluster {
   #serial = 0;
   #token = 'etcd-cluster';
 
-  constructor(scope: Scope, random: Random) {
+  constructor(scope: Scope, random: Random, workload: Workload) {
     this.#scope = scope;
     this.#random = random;
+    this.#workload = workload;
   }
 
   get running(): RaftMember[] {
@@ -119,9 +121,9 @@ export class SimulatedCluster {
   }
 
   /** Adds a request to the entries of the leader, in memory. */
-  propose(request = drawRequest(this.#random, this.#applier)): void {
-    const header = { id: BigInt(this.#serial + 1) };
-    this.#append(ENTRY_TYPE.normal, internalRaftRequest.encode({ header, ...request } satisfies Request));
+  propose(request = this.#workload(this.#random, this.#applier)): void {
+    const header = { ...request.header, id: BigInt(this.#serial + 1) };
+    this.#append(ENTRY_TYPE.normal, internalRaftRequest.encode({ ...request, header } satisfies Request));
   }
 
   /** Writes the proposed entries to the WALs of `members`. */

@@ -1,4 +1,7 @@
 /** Draws the inputs of one recovery from the files of a moment, and damages them. */
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
 import type { Random } from '../../support/mutate.ts';
 import type { Moment } from './cluster.ts';
@@ -12,9 +15,10 @@ export interface TryOptions {
 }
 
 const SECTOR_SIZE = 512;
+const PAGE_ID_SIZE = 8;
 const NO_BYTES = new Uint8Array();
 
-export function drawInputs(random: Random, { directories, archive }: Moment): Input[] {
+export function drawInputs(random: Random, { directories, archive }: Moment, damage = withDamage): Input[] {
   const share = random.pick([0, 0.3, 0.6, 1]);
   const inputs = directories.filter(() => random.chance(share));
   const backups = archive.filter(({ kind }) => kind !== 'directory');
@@ -24,7 +28,7 @@ export function drawInputs(random: Random, { directories, archive }: Moment): In
   const damageRate = random.pick([0, 0.4, 0.7, 1]);
   const drawn = inputs.map((whole) => {
     const input = whole.kind === 'directory' ? drawForm(random, whole) : whole;
-    return random.chance(damageRate) ? withDamage(random, input) : input;
+    return random.chance(damageRate) ? damage(random, input) : input;
   });
   // A copy that is made after the damage must not confirm its original.
   if (random.chance(0.1)) drawn.push(random.pick(drawn));
@@ -122,4 +126,51 @@ export function drawStale(random: Random, file: SimulatedFile, size: number): Da
     if (bytes?.length === size) choices.push({ kind: 'stale', offset, bytes });
   }
   return choices.length > 0 ? random.pick(choices) : undefined;
+}
+
+/** Like {@link withDamage}, but prefers a stale leaf that leaves the tree valid, so that only its content is wrong. */
+export function withHiddenDamage(random: Random, input: Input): Input {
+  const file = input.files[0]!;
+  const choices = file.kind === 'database' && random.chance(0.7) ? earlierLeaves(file) : [];
+  return choices.length > 0 ? addDamage(input, file, random.pick(choices)) : withDamage(random, input);
+}
+
+/** Returns the earlier versions of the leaves of the live tree, each as if bbolt had written it to the same page. */
+function earlierLeaves({ bytes: content, earlier = [] }: SimulatedFile): Damage[] {
+  const old = earlier.flatMap(leavesOf);
+  return leavesOf(content).flatMap((leaf) =>
+    old
+      .filter(({ bucket, first, last }) => bucket === leaf.bucket && leaf.first <= first && last < leaf.next)
+      .map(({ page }) => Buffer.concat([leaf.page.subarray(0, PAGE_ID_SIZE), page.subarray(PAGE_ID_SIZE)]))
+      .filter((bytes) => !bytes.equals(leaf.page))
+      .map((bytes): Damage => ({ kind: 'stale', offset: leaf.offset, bytes })),
+  );
+}
+
+/** A leaf of one page. Its first and last key, and the first key of the next leaf, are `latin1`. */
+interface Leaf {
+  bucket: string;
+  offset: number;
+  page: Buffer;
+  first: string;
+  last: string;
+  next: string;
+}
+
+function leavesOf(content: Buffer): Leaf[] {
+  const bolt = new BoltFile(new MemorySource(content));
+  const found: Leaf[] = [];
+  for (const bucket of bolt.buckets()) {
+    const leaves = bolt.leaves(bucket);
+    let previous: Leaf | undefined;
+    for (let leaf = leaves.next(); leaf && !leaf.isInline && leaf.count > 0; leaf = leaves.next()) {
+      const { offset, overflow, count } = leaf;
+      const [first, last] = [latin1(leaf.key(0)), latin1(leaf.key(count - 1))];
+      if (previous) previous.next = first;
+      const page = content.subarray(offset, offset + PAGE_SIZE);
+      previous = { bucket: bucket.label, offset, page, first, last, next: '\xff' };
+      if (overflow === 0) found.push(previous);
+    }
+  }
+  return found;
 }

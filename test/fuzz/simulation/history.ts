@@ -3,15 +3,20 @@ import type { Random } from '../../support/mutate.ts';
 import { compact } from '../../support/workloads.ts';
 import { type Moment, SimulatedCluster } from './cluster.ts';
 import type { RaftMember } from './raft-member.ts';
+import { drawRequest, type Workload } from './requests.ts';
 
 type Step = (cluster: SimulatedCluster, random: Random) => Promise<void> | void;
 
 const STEP_COUNT = 24;
 
 /** Runs `steps` on a new cluster, removes its temporary files, and returns its moments. */
-export async function simulate(random: Random, steps: Step): Promise<Moment[]> {
+export async function simulate(
+  random: Random,
+  steps: Step,
+  workload: Workload = drawRequest,
+): Promise<Moment[]> {
   const cleanups: Array<() => unknown> = [];
-  const cluster = new SimulatedCluster({ after: (run) => void cleanups.push(run) }, random);
+  const cluster = new SimulatedCluster({ after: (run) => void cleanups.push(run) }, random, workload);
   try {
     await steps(cluster, random);
     return cluster.moments;
@@ -140,17 +145,21 @@ const WEIGHTS: Record<keyof typeof STEPS, number> = {
 };
 
 /** Returns the moments of a random history. */
-export function drawHistory(random: Random): Promise<Moment[]> {
+export function drawHistory(random: Random, workload?: Workload): Promise<Moment[]> {
   const steps = Object.entries(STEPS).flatMap(([name, step]) =>
     Array.from({ length: WEIGHTS[name as keyof typeof STEPS] }, (): Step => step),
   );
-  return simulate(random, async (cluster) => {
-    await cluster.start(random.pick([1, 1, 3, 3, 3, 5]));
-    await write(cluster, random, 10);
-    for (let i = 0; i < STEP_COUNT; i++) {
-      await random.pick(steps)(cluster, random);
-      await write(cluster, random, random.below(7));
-    }
-    await (random.chance(0.5) ? STEPS.stop(cluster) : STEPS.kill(cluster));
-  });
+  return simulate(
+    random,
+    async (cluster) => {
+      await cluster.start(random.pick([1, 1, 3, 3, 3, 5]));
+      await write(cluster, random, 10);
+      for (let i = 0; i < STEP_COUNT; i++) {
+        await random.pick(steps)(cluster, random);
+        await write(cluster, random, random.below(7));
+      }
+      await (random.chance(0.5) ? STEPS.stop(cluster) : STEPS.kill(cluster));
+    },
+    workload,
+  );
 }

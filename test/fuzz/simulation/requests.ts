@@ -1,5 +1,8 @@
 /** The requests that the clients of a simulated cluster send. */
+import { PERMISSION_TYPE } from '../../../src/format/proto/authpb.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import type { Applier } from '../../../src/store/apply/applier.ts';
+import { ROOT } from '../../../src/store/apply/users.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import type { Random } from '../../support/mutate.ts';
@@ -9,6 +12,9 @@ import { swap } from '../../support/workloads.ts';
 const KEY_COUNT = 48;
 const NAME_COUNT = 4;
 
+export type Workload = (random: Random, applier: Applier) => Request;
+
+/** Returns a request of any kind that needs no authentication. */
 export function drawRequest(random: Random, { keys, leases }: Applier): Request {
   const drawKey = (): string => `/k/${String(random.below(KEY_COUNT)).padStart(2, '0')}`;
   const key = drawKey();
@@ -39,4 +45,48 @@ export function drawRequest(random: Random, { keys, leases }: Applier): Request 
     { authUserGrantRole: { user, role } },
     random.pick([{ authUserDelete: { name: user } }, { authRoleDelete: { role } }]),
   ]);
+}
+
+/** Like {@link drawRequest}, but the clients also turn authentication and NOSPACE on and off, and are often refused. */
+export function drawRestricted(random: Random, applier: Applier): Request {
+  const { users } = applier;
+  if (!users.user(ROOT)) return { authUserAdd: { name: ROOT, options: { noPassword: true } } };
+  if (!users.rightsOf(ROOT)!.isRoot) return { authUserGrantRole: { user: ROOT, role: ROOT } };
+  const request = random.chance(0.85) ? drawRequest(random, applier) : drawRestriction(random, applier);
+  if (!users.isEnabled) return request;
+  const username = random.chance(0.8) ? ROOT : `user${random.below(NAME_COUNT)}`;
+  return { ...request, header: { username, authRevision: users.revision - Number(random.chance(0.05)) } };
+}
+
+function drawRestriction(random: Random, applier: Applier): Request {
+  const alarm = { memberId: 1n, alarm: ALARM_TYPE.nospace };
+  if (applier.alarms().length > 0) return { alarm: { ...alarm, action: ALARM_ACTION.deactivate } };
+  const name = `role${random.below(NAME_COUNT)}`;
+  const range = { key: text(`/k/${random.below(4)}`), rangeEnd: text('/k/~') };
+  return random.pick<Request>([
+    { alarm: { ...alarm, action: ALARM_ACTION.activate } },
+    { authEnable: {} },
+    { authEnable: {} },
+    { authDisable: {} },
+    { authRoleGrantPermission: { name, perm: { ...range, permType: PERMISSION_TYPE.readWrite } } },
+    { authRoleGrantPermission: { name, perm: { ...range, permType: PERMISSION_TYPE.readWrite } } },
+    { authRoleRevokePermission: { role: name, ...range } },
+  ]);
+}
+
+/** Returns a request as kube-apiserver sends it: each write is guarded by the mod revision of its key. */
+export function drawGuarded(random: Random, { keys, leases }: Applier): Request {
+  const number = random.below(KEY_COUNT);
+  const key = `/k/${String(number).padStart(2, '0')}`;
+  const value = Buffer.from(random.bytes(60 + random.below(200))).toString('hex');
+  const seen = keys.heads({ key: text(key), end: undefined })[0]?.modRevision ?? 0;
+  const guarded = swap(key, value, seen).txn!;
+  const [lease] = leases.list();
+  if (lease === undefined) return grant(BigInt(1 + random.below(1_000_000)));
+  if (random.chance(0.02)) return { leaseRevoke: { id: lease } };
+  // One key in eight is an event, which has a lease.
+  if (number % 8 === 0) return { txn: { ...guarded, success: [{ requestPut: put(key, value, lease).put }] } };
+  if (random.chance(0.1)) return swap(key, value, Math.max(0, seen - 1 - random.below(20)));
+  if (seen === 0 || random.chance(0.9)) return { txn: guarded };
+  return { txn: { ...guarded, success: [{ requestDeleteRange: remove(key).deleteRange }] } };
 }

@@ -51,6 +51,7 @@ export function stateOf(rows: BackendView): State {
   const buckets = STATE_BUCKETS.flatMap((bucket) =>
     Array.from(rows.scan(bucket), ({ key, value }) => `${bucket} ${latin1(key)} ${latin1(value)}`),
   );
+  if (rows.get('auth', Buffer.from('authEnabled'))?.[0] === 1) buckets.push('authentication is enabled');
   const keysHash = digestOf([...keys].map((pair) => pair.join(' ')).sort());
   return { revision, keys, keysHash, bucketsHash: digestOf(buckets) };
 }

@@ -6,11 +6,12 @@ import { randomFor } from '../../support/mutate.ts';
 import { SEED } from '../../support/tier.ts';
 import { hasSilentDamage } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
-import { drawInputs, drawOptions } from './draw.ts';
+import { drawInputs, drawOptions, withDamage, withHiddenDamage } from './draw.ts';
 import { drawHistory } from './history.ts';
 import { type Fault, judge } from './judge.ts';
 import { PROPERTIES, resultAsInput, type Try } from './properties.ts';
 import { describeRecovery, outcomeOf, type Recovery, runRecovery } from './recovery.ts';
+import { drawGuarded, drawRequest, drawRestricted } from './requests.ts';
 
 export interface TryReport {
   number: number;
@@ -24,6 +25,16 @@ export interface TryReport {
 
 const TRIES_PER_HISTORY = 25;
 
+/** The kinds of try. Each has the numbers from its `start`, so a new one does not change the tries of the others. */
+export const SCENARIOS = [
+  { name: 'requests of all kinds', start: 0, workload: drawRequest, damage: withDamage },
+  { name: 'authentication and alarms', start: 1_000_000, workload: drawRestricted, damage: withHiddenDamage },
+  { name: 'only guarded writes', start: 2_000_000, workload: drawGuarded, damage: withHiddenDamage },
+];
+
+const scenarioOf = (number: number): (typeof SCENARIOS)[number] =>
+  SCENARIOS.findLast(({ start }) => start <= number)!;
+
 /** The try that `ETCDKIT_TRY` selects. It runs alone and keeps its files. */
 export const ONLY_TRY = process.env['ETCDKIT_TRY'] ? Number(process.env['ETCDKIT_TRY']) : undefined;
 
@@ -33,7 +44,10 @@ export async function* runTries(count: number, start = 0, seed = SEED): AsyncGen
   let moments: Moment[] = [];
   for (let number = first; number < end; number++) {
     if (number === first || number % TRIES_PER_HISTORY === 0)
-      moments = await drawHistory(randomFor(seed, 0, Math.floor(number / TRIES_PER_HISTORY)));
+      moments = await drawHistory(
+        randomFor(seed, 0, Math.floor(number / TRIES_PER_HISTORY)),
+        scenarioOf(number).workload,
+      );
     const folder = mkdtempSync(join(tmpdir(), `etcdkit-try-${number}-`));
     try {
       yield await runTry({ seed, number }, moments, folder);
@@ -60,11 +74,12 @@ async function runTry(
       faults.push({ ...fault, detail: `${name}: ${fault.detail}` });
     return recovery;
   };
-  const inputs = drawInputs(random, moment);
+  const { damage } = scenarioOf(number);
+  const inputs = drawInputs(random, moment, damage);
   const options = drawOptions(random, moment);
   const property = random.pick(PROPERTIES);
   if (random.chance(0.1)) {
-    const first = await run(drawInputs(random, moment), { keepsTail: false });
+    const first = await run(drawInputs(random, moment, damage), { keepsTail: false });
     const earlier = resultAsInput(first, moment);
     // A result that is already wrong would be blamed twice.
     if (earlier && faults.length === 0 && (earlier.lossyState || !(await hasSilentDamage(first, true))))
