@@ -10,11 +10,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
 import type { RecoverReport } from '../../src/ops/recover-summary.ts';
 import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
@@ -213,6 +215,37 @@ test('applies the guarded writes behind a gap as their clients saw them', async 
   assert.deepEqual([verdict, Object.fromEntries(values)], ['PARTIAL', { a: 'seen', c: 'updated' }]);
   assert.ok(revision > member.revision, `revision ${revision} is not above that of the cluster`);
   assert.equal((await verify(output)).origin?.isLossy, true);
+});
+
+describe('applies lost writes to a salvaged database that has', () => {
+  const enable: Request[] = [
+    { authUserAdd: { name: 'root', options: { noPassword: true } } },
+    { authUserGrantRole: { user: 'root', role: 'root' } },
+    { authEnable: {} },
+  ];
+  const alarm = { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.nospace };
+  const cases: Record<string, [before: Request[], after: Request[]]> = {
+    'a later alarm': [[], [{ alarm }]],
+    'authentication since later': [[], enable],
+    'a later auth revision': [enable, [{ authRoleAdd: { name: 'r' } }]],
+  };
+  for (const [name, [before, after]] of Object.entries(cases)) {
+    test(name, async (t) => {
+      const member = await memberWith(t);
+      const { users } = member.applier;
+      for (const request of [...before, ...largePuts(40), ...after]) {
+        const signature = users.isEnabled && { username: 'root', authRevision: users.revision };
+        member.apply({ ...request, header: { id: 1n, ...signature } });
+      }
+      const bytes = await member.commit();
+      const database = zeroPage(bytes, leafOf(bytes, member.revision));
+      const dataDir = changeWal(await member.directory({ database }), (wal) => flip(wal, 'k38-'));
+      const { verdict, values, output } = await run(t, [dataDir]);
+      assert.deepEqual([verdict, values.size, values.has('k38')], ['PARTIAL', 39, false]);
+      const { alarms, isAuthEnabled } = readDatabaseSchema(output);
+      assert.deepEqual([alarms, isAuthEnabled], [member.applier.alarms(), users.isEnabled]);
+    });
+  }
 });
 
 test('ranks a result with losses below an older backup that fills them', async (t) => {

@@ -16,22 +16,18 @@ import {
   COMPARE_RESULT,
   COMPARE_TARGET,
   internalRaftRequest,
-  ALARM_ACTION,
 } from '../../format/proto/rpcpb.ts';
 import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
 import { voterIdsOf } from '../../member/membership.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
-import { requestIn } from '../../state/shared-history.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
-import { Users } from '../../store/apply/users.ts';
-import { type Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { TRAITS } from '../../store/versions.ts';
 import type { Replayed, ReplayJob } from '../replay-to.ts';
-import { REPLACED_LEASE_TTL } from './small-buckets.ts';
+import { REPLACED_LEASE_TTL, liftLaterRestrictions } from './small-buckets.ts';
 
 const BUMPED_REVISION_MAX = 2 ** 52;
 
@@ -91,19 +87,6 @@ export async function replayBehindGap(
   // As after `--bump-revision`, an empty record holds the revision.
   rows.put('key', encodeRevision(revision, 0), new Uint8Array());
   return { after, upTo, missing, revision };
-}
-
-/** Undoes the alarms and the authentication that the entries turn on, so that the state accepts the writes before them. */
-function liftLaterRestrictions(rows: Overlay, entries: Iterable<WalEntry>): void {
-  let [hasAlarmEntry, hasAuthEntry] = [false, false];
-  for (const entry of entries) {
-    const { alarm, authEnable, authDisable } = requestIn(entry) ?? {};
-    if (alarm?.action === ALARM_ACTION.activate && !hasAlarmEntry)
-      for (const { key } of Array.from(rows.scan('alarm'))) rows.delete('alarm', key);
-    if (authEnable && !hasAuthEntry) new Users(rows).disable();
-    hasAlarmEntry ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
-    hasAuthEntry ||= (authEnable ?? authDisable) !== undefined;
-  }
 }
 
 /** Returns the entry in a form that does not depend on the effects of lost entries. */

@@ -31,7 +31,7 @@ import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
 import { lostRevisions, repairHistory, type Repaired, unknownRevisions } from './repair-history.ts';
-import { assembleSmallBuckets, replaceLostLeases } from './small-buckets.ts';
+import { assembleSmallBuckets, replaceLostLeases, liftLaterRestrictions } from './small-buckets.ts';
 
 export interface SalvageJob {
   /** The databases, newest first. */
@@ -121,6 +121,10 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     upTo: anchors.find((anchor) => anchor.revision >= last)?.index ?? historyEnd.index ?? 0,
   });
   const isCut = revision < historyEnd.revision;
+  // The small buckets are those of the tree, which may have applied entries whose records are lost.
+  const [index, treeIndex = 0] = [historyEnd.index, trees[0]?.index];
+  if (!isCut && index !== undefined && index < treeIndex)
+    liftLaterRestrictions(rows, job.wal.entriesIn(index, treeIndex));
   const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];
   if (repaired.compactRevision > compactRevision)
     warnings.push(

@@ -2,13 +2,17 @@
 import { plural } from '../../bytes/text/humanize.ts';
 import { CorruptError } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
+import { requestIn } from '../../state/shared-history.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
 import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';
+import { Users } from '../../store/apply/users.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
-import { type Row } from '../../store/schema/rows.ts';
+import { type Row, encodeIndex } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { Loss } from '../../state/losses.ts';
 import type { StateTree } from '../pages/tree.ts';
@@ -77,4 +81,24 @@ export function replaceLostLeases(rows: Backend & BackendView, leased: Iterable<
   }
   const expiry = `with a TTL of ${REPLACED_LEASE_TTL} s, because keys are attached; they expire unless renewed`;
   return count === 0 ? [] : [`created ${plural(count, 'missing lease')} again ${expiry}`];
+}
+
+/**
+ * Undoes the alarms, the authentication and the auth revisions that the entries have caused. The rows then accept the
+ * writes among these entries again, and applying the entries restores the restrictions.
+ */
+export function liftLaterRestrictions(rows: Overlay, entries: Iterable<WalEntry>): void {
+  let [hasAlarmEntry, hasAuthEntry] = [false, false];
+  let authRevision = Infinity;
+  for (const entry of entries) {
+    const { header, alarm, authEnable, authDisable } = requestIn(entry) ?? {};
+    if (alarm?.action === ALARM_ACTION.activate && !hasAlarmEntry)
+      for (const { key } of Array.from(rows.scan('alarm'))) rows.delete('alarm', key);
+    if (authEnable && !hasAuthEntry) new Users(rows).disable();
+    hasAlarmEntry ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
+    hasAuthEntry ||= (authEnable ?? authDisable) !== undefined;
+    if (header?.authRevision) authRevision = Math.min(authRevision, header.authRevision);
+  }
+  if (authRevision < new Users(rows).revision)
+    rows.put('auth', Buffer.from('authRevision'), encodeIndex(authRevision));
 }
