@@ -6,10 +6,10 @@
  * changes no key. The database shows the alarms and users after their last change. Before that, the entry of the newest
  * revision shows them, because it was not refused.
  */
-import { fromLatin1, showBytes } from '../../bytes/memory/order.ts';
+import { fromLatin1, showBytes, latin1 } from '../../bytes/memory/order.ts';
 import type { Finding } from '../../errors.ts';
 import { requestName } from '../../format/proto/request.ts';
-import { ALARM_ACTION, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
+import { ALARM_ACTION, type InternalRaftRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { changesAccess } from '../../member/cluster-log.ts';
 import { type WalEntry } from '../../member/effective-wal.ts';
 import { Alarms } from '../../store/apply/alarms.ts';
@@ -74,6 +74,12 @@ export async function checkLastWrite(
   let isUnique: boolean | undefined;
   const isNewestCertain = async (): Promise<boolean> => (isUnique ??= await isOnlyMatch(newestIndex!, input));
   const trial = new Trial(subject);
+  // A trial keeps the effect of a write, so it serves only up to the first one.
+  let doubtfulTrial = subject.onAbsentWrite && new Trial(subject);
+  const reportAbsent = (index: number, op: RequestOp): undefined => {
+    subject.onAbsentWrite?.({ index, key: latin1(firstKeyOf(op)), isAtEnd: true });
+    doubtfulTrial = undefined;
+  };
 
   const isUnchanged = last.alarm + last.auth === 0 && schema.alarms.length === 0;
   const txn = newest?.txn && asCheckedByEarlyReleases(withoutReads(newest.txn));
@@ -107,11 +113,12 @@ export async function checkLastWrite(
       header.authRevision >= Math.min(known.authRevisionMax, schema.authRevision ?? 0);
     const mayBeRefused =
       (index < last.alarm && !known.hasNoAlarm) || (index < last.auth && !known.isAuthOff && !isCurrentRoot);
-    if (leaseRevoke || mayBeRefused) continue;
+    if (leaseRevoke) continue;
     const checks = { alarms: index > last.alarm, auth: index > last.auth };
-    if (!(await trial.writes(entry, checks))) continue;
+    if (mayBeRefused && (await doubtfulTrial?.writes(entry, checks))) reportAbsent(index, op);
+    if (mayBeRefused || !(await trial.writes(entry, checks))) continue;
     const isCertain = (checks.alarms && checks.auth) || !newest || (await isNewestCertain());
-    return isCertain ? lostWrite({ index, key: firstKeyOf(op), revision }) : undefined;
+    return isCertain ? lostWrite({ index, key: firstKeyOf(op), revision }) : reportAbsent(index, op);
   }
   // A revocation matches any tombstone, so a lost one can precede `newestIndex`.
   const upTo = Math.min(entries.upTo, wal.cluster.lastAccessEntry);

@@ -66,10 +66,11 @@ export class MissingKeys {
     }
     for (const { requestPut: put } of ops) {
       if (!put || this.#explained.find(put.key, 0, put.key.length, false)) continue;
+      if ([...this.#ranges.values()].some((range) => isInRange(put.key, range))) continue;
       const kind = kindOfPut(put, op);
       const name = latin1(put.key);
-      if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX) continue;
-      if (!isAllowed() || [...this.#ranges.values()].some((range) => isInRange(put.key, range))) continue;
+      if (isOnlyWrite(put, op)) this.#subject.onAbsentWrite?.({ index, key: name, isAtEnd: false });
+      if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX || !isAllowed()) continue;
       this.#suspects.set(name, { index, lease: put.lease, mayHaveExisted: kind === 'create' });
     }
   }
@@ -109,6 +110,14 @@ export class MissingKeys {
     }
     return grants;
   }
+}
+
+/** Returns whether an operation changes no key unless it applies `put`. */
+function isOnlyWrite(put: PutRequest, op: RequestOp): boolean {
+  const { success = [op], failure = [] } = op.requestTxn ?? {};
+  return (
+    success.some(({ requestPut }) => requestPut === put) && failure.every(({ requestRange }) => requestRange)
+  );
 }
 
 /** Returns how an operation makes sure that the key of a put exists, provided that its lease does. */

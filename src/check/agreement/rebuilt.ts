@@ -27,8 +27,8 @@ const ROW_NAMES: Record<string, (key: Buffer) => string> = {
 };
 
 /**
- * Rebuilds the state from the WAL and reports to the sink where the database differs from it. Returns false without
- * comparing if the WAL is incomplete, is too large, or has several valid outcomes.
+ * Rebuilds the state from the WAL and reports to the sink where the database differs from it. Returns false if that
+ * decides nothing: the WAL is incomplete or too large, or it has several valid outcomes and the database has another one.
  */
 export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: Subject): Promise<boolean> {
   const walBytes = wal.reader.summaries.reduce((sum, { readBytes }) => sum + readBytes, 0);
@@ -47,12 +47,14 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   });
   // A rejected request has no certain outcome, because etcd changed its permission checks in patch releases.
   const hasDenials = replay.counts.has('authEnable') && replay.rejected.length > 0;
-  if (replay.ambiguous.length + replay.disputed.length > 0 || hasDenials) return false;
+  const isCertain = replay.ambiguous.length + replay.disputed.length === 0 && !hasDenials;
+  let isEqual = true;
 
   const report = (row: Stored | string, problem: string): void => {
     const [name, where] = typeof row === 'string' ? [row, { file }] : [nameOf(row), { file, key: row.key }];
     const message = `${name} ${problem}, according to entries 1 to ${upTo} of the WAL`;
-    sink({ code: 'agreement.state', severity: 'lossy', where, message });
+    isEqual = false;
+    if (isCertain) sink({ code: 'agreement.state', severity: 'lossy', where, message });
   };
   const stored = await liveKeysOf(rows, pacer);
   for (const [key, expected] of await liveKeysOf(rebuilt, pacer)) {
@@ -64,12 +66,12 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   for (const surplus of stored.values()) report(surplus, 'should not exist');
 
   // etcd 3.4 can update the remaining buckets without advancing the consistent index, so they are not compared.
-  if (!schemaTraitsOf(schema).keepsBucketsCurrent) return true;
+  if (!schemaTraitsOf(schema).keepsBucketsCurrent) return isCertain || isEqual;
   for (const [bucket, nameRow] of Object.entries(ROW_NAMES)) {
     for (const key of keysOnlyIn(bucket, rebuilt, rows)) report(nameRow(key), 'is missing');
     for (const key of keysOnlyIn(bucket, rows, rebuilt)) report(nameRow(key), 'should not exist');
   }
-  return true;
+  return isCertain || isEqual;
 }
 
 async function liveKeysOf(rows: BackendView, pacer: Pacer): Promise<Map<string, Stored>> {

@@ -13,5 +13,16 @@ export interface Subject {
   schema: SchemaState;
   wal: EffectiveWal;
   sink: FindingSink;
+  /** Receives the writes that are missing, but may have failed. They are not damage. */
+  onAbsentWrite?: ((write: AbsentWrite) => void) | undefined;
   pacer: Pacer;
+}
+
+/** An applied entry whose write the database does not show. */
+export interface AbsentWrite {
+  index: number;
+  /** The key as `latin1`. */
+  key: string;
+  /** Whether the entry follows that of the newest revision. Otherwise it precedes the last compaction. */
+  isAtEnd: boolean;
 }

@@ -19,6 +19,7 @@ import { TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { isEdited } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { auditAbsentWrites } from './absent-writes.ts';
 import type { AuditCase, RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
@@ -88,6 +89,7 @@ async function auditClaim(
     claim,
     result,
     ownWals: new Set(),
+    absentWrites: new Map(),
     rivals: new Map(),
     losses: [],
     keys: [],
@@ -101,6 +103,7 @@ async function auditClaim(
     await auditLeaseTtls(audit, source);
     await auditSecondSource(audit, source);
   }
+  if (source) await auditAbsentWrites(audit, source);
   if (source && confirmedRevision < source.revision) auditAlarms(audit, source);
   await auditEnd(audit, source !== undefined);
   auditV2Keys(audit);

@@ -2,6 +2,7 @@
 import type { Disk } from '../../bytes/disk/disk.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { checkAgreement } from '../../check/agreement.ts';
+import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
 import { isCertainSpan } from '../../member/effective-wal.ts';
 import type { BaseKind } from '../../state/base.ts';
@@ -33,6 +34,8 @@ export interface AuditCase {
   witnesses: Witnesses;
   /** The WALs that are proven to be of the result's history. */
   ownWals: Set<WalWitness>;
+  /** For each of these WALs, its writes that the source lacks. They may have failed. */
+  absentWrites: Map<WalWitness, AbsentWrite[]>;
   /** The databases that are later than the result, or of another history. */
   rivals: Map<DatabaseWitness, 'later' | 'foreign'>;
   /** Each loss makes the verdict PARTIAL. */
@@ -46,11 +49,15 @@ export interface AuditCase {
   disk: Disk;
 }
 
-/** Returns the first contradiction between a state and a WAL that holds its last entry. */
+/**
+ * Returns the first contradiction between a state and a WAL that holds its last entry. Adds the writes that may be lost,
+ * or may have failed, to `absentWrites`.
+ */
 export async function findContradiction(
   { rows, schema, index, term }: PlacedState,
   { wal: whole, name }: WalWitness,
   pacer: Pacer,
+  absentWrites?: AbsentWrite[],
 ): Promise<Finding | undefined> {
   const wal = whole.around(index);
   const walTerm = wal.termAt(index);
@@ -61,7 +68,10 @@ export async function findContradiction(
   const sink = (finding: Finding): void => {
     if (affectedBy(finding) === 'base') first ??= finding;
   };
-  await checkAgreement({ file: name, rows, schema, wal, sink, pacer }).catch(ignoreDamage);
+  const onAbsentWrite = absentWrites && ((write: AbsentWrite): void => void absentWrites.push(write));
+  const subject = { file: name, rows, schema, wal, sink, onAbsentWrite, pacer };
+  const comparison = await checkAgreement(subject).catch(ignoreDamage);
+  if (comparison?.hasComparedAllKeys) absentWrites?.splice(0);
   return first;
 }
 

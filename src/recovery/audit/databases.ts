@@ -185,7 +185,8 @@ async function comparePuts(
     await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
 }
 
-function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
+/** Returns whether two files hold the same commit of one database. */
+export function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
   return source.size === other?.source.size && isDeepStrictEqual(metas?.live, other.metas?.live);
 }
 
@@ -280,7 +281,11 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   const isLaterLossy = later === result && source.witness?.origin?.isLossy;
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
   const difference = await findAccessDifference(state, audit);
-  if (conflicts.size === 0 && difference === undefined) return true;
+  if (conflicts.size === 0 && difference === undefined) {
+    if (!(await isShownToPrecede(database, state, audit)))
+      audit.limits.push(`nothing shows that ${database.name} is older, and not of a newer cluster`);
+    return true;
+  }
   if (await isRefutedByWal(database, state, audit)) return false;
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
   const kind = isReordered ? 'history' : 'bucket';
@@ -296,6 +301,24 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   for (const other of await findDisputedKeys(result.rows, isOtherHistory ? [state.rows] : [], pacer))
     if (!conflicts.has(latin1(other.key))) keys.push(other);
   return false;
+}
+
+/** Returns whether a WAL or a common record ties a state to the result. A new cluster has a low revision too. */
+async function isShownToPrecede(
+  { member }: DatabaseWitness,
+  state: PlacedState,
+  { claim, result, ownWals, pacer }: AuditCase,
+): Promise<boolean> {
+  if (claim.until || state.revision >= result.revision) return true;
+  if (member?.wal && ownWals.has(member.wal)) return true;
+  let isShared = false;
+  await eachRecord(state.rows, { pacer }, (_, { key, value }) => {
+    const own = result.rows.get('key', key);
+    isShared = own !== undefined && compareBytes(own, value) === 0;
+    return !isShared;
+  });
+  const lastWrites = lastWritesOf(state.rows, state.revision);
+  return isShared || [...ownWals].some(({ wal }) => leadsTo(wal, lastWrites, state));
 }
 
 /** Returns how the leases, users or roles of a state contradict those of the result, if they do. */

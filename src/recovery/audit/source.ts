@@ -105,7 +105,7 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
  * indexes and terms again, so only a common directory or common content ties a WAL to a database.
  */
 async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
-  const { witnesses, ownWals, losses, keys, pacer } = audit;
+  const { witnesses, ownWals, absentWrites, losses, keys, pacer } = audit;
   const { witness, schema, rows, revision } = source;
   const lastWrites = lastWritesOf(rows, revision);
   for (const one of witnesses.wals) {
@@ -123,7 +123,9 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
     if (isTied && !startsHistory(witness?.origin)) ownWals.add(one);
     const termLoss = isOwn ? findTermConflict(source, one) : undefined;
     if (termLoss) losses.push({ kind: 'unproven', message: `${witness!.name} ${termLoss}` });
-    const found = witness && (isTied || !isForeign) && (await findContradiction(source, one, pacer));
+    if (isTied && witness?.isSealed === false) absentWrites.set(one, []);
+    const isCompared = witness && (isTied || !isForeign);
+    const found = isCompared && (await findContradiction(source, one, pacer, absentWrites.get(one)));
     if (!found) continue;
     losses.push({
       kind: isTied ? 'unproven' : 'history',

@@ -8,15 +8,16 @@ import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { filesIn } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { sealed, text } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
-import { copyFixture } from '../../support/member-copy.ts';
+import { appendTo, copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
-import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
 /** Makes the plan in both orders of the inputs. */
@@ -322,6 +323,12 @@ describe('with the data of etcd 3.4', () => {
     await assertDoubted(/may have rejected entry 16/, await member.directory({ database }));
   });
 
+  test('doubts the v2 store if no raft snapshot precedes the WAL', async (t) => {
+    const member = await branch(t, 'a', 3);
+    const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
+    await assertDoubted(/any keys of the v2 API are lost/, backup, await walOf(member, 5));
+  });
+
   test('doubts a member beside a backup with a lease that no entry explains', async (t) => {
     const member = await branch(t, 'a', 3);
     const index = member.lastIndex;
@@ -347,4 +354,39 @@ test('doubts a lease that has kept its TTL although it was granted again', async
   member.misapply({ leaseRevoke: { id: 4n } });
   member.misapply({ leaseGrant: { id: 4n, ttl: 5555n } });
   await assertDoubted(/another TTL than its grant/, await member.directory({ firstIndex: 5 }));
+});
+
+test('does not take an empty backup for an older one without evidence', async (t) => {
+  const [member, recreated] = [await branch(t, 'a', 3), await SimulatedMember.start(t)];
+  const { verdict, limits } = await plan(await member.directory(), await backupOf(t, recreated));
+  assert.equal(verdict, 'CONSISTENT');
+  assert.match(limits.join(), /nothing shows that .*backup.db is older/);
+});
+
+test('ties a backup to the WAL of a restored member only by many common writes', async (t) => {
+  for (const [count, verdict] of [
+    [2, 'PARTIAL'],
+    [16, 'COMPLETE'],
+  ] as const) {
+    const dataDir = join(scratch(t), 'restored');
+    await restoreSnapshot(
+      await backupOf(t, await branch(t, 'a', 0)),
+      { target: { dataDir } },
+      plainContext(),
+    );
+    const member = await SimulatedMember.open(t, 0n, readFileSync(databasePath(dataDir)));
+    member.append(new Uint8Array());
+    const apply = (request: Request): void => {
+      const entry = member.append(request);
+      member.applier.apply(entry);
+      appendTo(dataDir, (writer) => {
+        writer.entry(entry);
+        writer.state({ term: entry.term, vote: 0n, commit: entry.index });
+      });
+    };
+    writes('b', count).forEach(apply);
+    const backup = await backupOf(t, member);
+    apply(put('later'));
+    assert.equal((await plan(backup, walPath(dataDir))).verdict, verdict);
+  }
 });

@@ -96,6 +96,12 @@ test('reports the v2 keys of a member as a loss', async (t) => {
   assert.match((await plan(await member.directory())).losses[0]!.message, /v2 API \(PUT \/1\/leader\)/);
 });
 
+test('reports the v2 keys of a WAL without its directory', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.append(v2Request.encode({ id: 1n, method: 'PUT', path: '/1/leader', val: 'x' }, { zeros: 'write' }));
+  assert.match((await plan(walPath(await member.directory()))).losses[0]!.message, /v2 API/);
+});
+
 test('does not take a health check for v2 keys', async (t) => {
   const member = await SimulatedMember.start(t);
   member.append(v2Request.encode({ id: 1n, method: 'QGET' }, { zeros: 'write' }));

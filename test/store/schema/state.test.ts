@@ -107,6 +107,11 @@ describe('decodes valid rows', () => {
       { alarms: [{ memberId: 1n, alarm: 2 }] },
     ],
     [
+      'an alarm without a type, as etcd 3.4 stores it',
+      { alarm: [[hex('08 01'), '']] },
+      { alarms: [{ memberId: 1n, alarm: 0 }] },
+    ],
+    [
       'a downgrade without the field enabled',
       { cluster: [['downgrade', '{"target-version":"3.5.0"}']] },
       { downgrade: { targetVersion: '3.5.0', isEnabled: false } },
