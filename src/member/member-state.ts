@@ -17,6 +17,8 @@ export interface MemberState {
   commit: number;
   /** Whether a HardState was read. */
   hasState?: boolean | undefined;
+  /** Index of the first entry after the last gap in the WAL. A raft snapshot from the leader leaves a gap. */
+  firstIndex?: number | undefined;
   /** Index of the last WAL entry. */
   lastIndex: number;
   /** Term of the last entry that the database has applied, if the WAL holds it. */
@@ -65,6 +67,7 @@ export function memberStateOf(
     records,
     commit,
     hasState: reader.state !== undefined,
+    firstIndex: wal.firstIndex,
     lastIndex: reader.lastIndex ?? 0,
     appliedTerm,
     snaps,

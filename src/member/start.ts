@@ -25,6 +25,8 @@ export interface Directory {
   hasState?: boolean | undefined;
   /** .snap files that decode, newest name first. */
   snaps: readonly SnapPoint[];
+  /** Index of the first entry after the last gap in the WAL. A raft snapshot from the leader leaves a gap. */
+  firstIndex?: number | undefined;
   /** Index of the last WAL entry. */
   lastIndex: number;
   /** Consistent index of the database; undefined if it has applied no entry. */
@@ -63,7 +65,7 @@ export function findStartSnap<T extends SnapPoint>(snaps: readonly T[], wal: Rec
 }
 
 function obstacleAt(index: number, directory: Directory): string | undefined {
-  const { segments, consistentIndex = 0, snapNames, lastIndex } = directory;
+  const { segments, consistentIndex = 0, snapNames, firstIndex = 1, lastIndex } = directory;
   if (!segments.some((segment) => segment.index <= index)) {
     return `it would read the WAL from index ${index}, but the oldest segment begins at ${segments[0]?.index ?? 'none'}`;
   }
@@ -80,6 +82,8 @@ function obstacleAt(index: number, directory: Directory): string | undefined {
   if (directory.commit > Math.max(lastIndex, index)) {
     return `the WAL is committed up to entry ${directory.commit}, but ends at ${lastIndex}`;
   }
+  if (index + 1 < firstIndex)
+    return `it would read the WAL from index ${index}, but entry ${firstIndex - 1} is missing`;
   return undefined;
 }
 

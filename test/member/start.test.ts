@@ -43,6 +43,12 @@ const LATER = { segments: [{ sequence: 1, index: 15 }], records: [{ term: 2, ind
 describeCases('the snapshot to start from', [
   ['uses the snapshot that has both a file and a record', {}, 21],
   ['without .snap, 3.7 uses the record and the others start at the beginning', { snaps: [] }, 0, 0, 0, 21],
+  [
+    'cannot read across the gap that the leader has left with a lost .snap',
+    { snaps: [], firstIndex: 22 },
+    ...Array.from({ length: 3 }, () => /from index 0, but entry 21 is missing/),
+    21,
+  ],
   ['starts at the beginning without a record', { records: [{ term: 0, index: 0 }] }, 0],
   ['ignores a .snap of another term', { snaps: [{ term: 3, index: 21 }] }, 0, 0, 0, 21],
   [
