@@ -9,6 +9,7 @@ import { fingerprintOf } from '../member/fingerprint.ts';
 import { memberDatabaseOf, recogniseWal, type WalPaths } from '../member/paths.ts';
 import { readSchemaLeniently } from '../member/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type VerifyReport } from './report.ts';
 import { newerVersionFinding } from './schema.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
@@ -65,11 +66,15 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
   return reportOf(findings, { ...report, ...start, alarms: start.alarms ?? state?.alarms ?? [] });
 }
 
-/** Reads the small buckets, and ignores damaged rows. Reports a database that cannot be opened. */
+/** Reads the small buckets, and reports their damage. The WAL cannot be compared with a lost row. */
 function readState(path: string, sink: FindingSink): { state?: SchemaState; facts?: Facts } {
   try {
     let isComplete = true;
-    const state = readSchemaLeniently(path, ({ severity }) => void (isComplete &&= severity === 'note'));
+    const state = readSchemaLeniently(path, (finding) => {
+      if (!countsAsDamage(finding)) return;
+      isComplete = false;
+      sink(finding);
+    });
     return { state, facts: versionFacts(state, { isComplete }) };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;

@@ -154,7 +154,7 @@ class Pass {
   async run(): Promise<VerifyReport | typeof CHANGED> {
     const pacer = new Pacer({ signal: this.#options.signal, progress: this.#options.progress });
     const sinks: DatabaseSinks = {
-      pages: this.#sink('pages') ?? (() => {}),
+      pages: this.#sink('pages') ?? ((finding) => this.#reportObstacle(finding)),
       content: this.#sink('content'),
       schema: this.#sink('schema'),
     };
@@ -182,6 +182,12 @@ class Pass {
     const { damage = [] } = this.#options;
     const [layer] = this.#layers;
     if (layer && damage.length > 0) damage.forEach(this.#findings.layer(layer));
+  }
+
+  /** Reports a damaged page although its layer was not requested, because it hides data from the requested ones. */
+  #reportObstacle(finding: Finding): void {
+    const layer = LAYERS.find((one) => one !== 'file' && this.#layers.has(one));
+    if (layer && damagesTree(finding)) this.#findings.layer(layer)(finding);
   }
 
   /** Returns whether the WAL is checked. The rules for the WAL of an unsupported version are unknown. */

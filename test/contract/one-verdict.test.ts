@@ -248,3 +248,23 @@ test('names the reason for which a selected hard link is not read', (t) => {
   execFileSync('tar', ['-cf', 'all.tar', 'a.db', 'b.db'], { cwd: directory });
   assert.match(runProgram(['verify', join(directory, 'all.tar/b.db')]).stdout, /not a regular file \(link\)/);
 });
+
+test('calls no layer GOOD that a damaged page has cut short', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'));
+  const dataDir = await member.directory({ database: (await member.commit()).subarray(0, 8192) });
+  const layers = ['content', 'schema', 'log', 'file,log'];
+  assert.deepEqual(
+    exitCodesOf(...layers.map((layer) => ['verify', dataDir, '--layers', layer])),
+    layers.map(() => 3),
+  );
+});
+
+test('takes a folder of backups for one, although a subfolder is named like that of a member', (t) => {
+  for (const name of ['member', 'snap', 'wal']) {
+    const folder = scratch(t);
+    writeFileSync(join(folder, 'a.db'), readFixture('snap/snap-3.6.db'));
+    mkdirSync(join(folder, name));
+    assert.deepEqual(exitCodesOf(['verify', folder], ['recover', folder]), [0, 0], name);
+  }
+});
