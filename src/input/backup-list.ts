@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
+import { kindOfPath } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { isBackup, isMemberPart } from '../member/locate.ts';
 import { isLevelFile } from './file-type.ts';
@@ -24,6 +25,8 @@ export interface BackupList {
   paths: string[];
   skipped: SkippedFile[];
 }
+
+const MEMBER_PARTS = ['member', 'snap', 'wal'];
 
 const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [/\.(?:part|partial|tmp|temp)$/i, 'temporary file'],
@@ -46,11 +49,11 @@ export function listBackups(path: string): BackupList | undefined {
   try {
     if (!isLocalDirectory(path) || isMemberPart(path)) return undefined;
     names = listNames(path);
+    if (isOneInput(path, names)) return undefined;
   } catch (error) {
     if (error instanceof ToolError) return undefined;
     throw error;
   }
-  if (names.some(isMemberEntry)) return undefined;
   const list: BackupList = { paths: [], skipped: [] };
   for (const name of names) {
     const file = join(path, name);
@@ -75,11 +78,16 @@ export function isRemoved(path: string): boolean {
 const isMemberDirectory = (path: string): boolean =>
   ['member', 'snap'].some((name) => isDirectory(join(path, name)));
 
-/** Returns whether a name occurs in a data directory, a member directory, a WAL or a LevelDB. */
-function isMemberEntry(name: string): boolean {
-  return (
-    ['member', 'snap', 'wal'].includes(name) || isLevelFile(name) || parseSegmentName(name) !== undefined
-  );
+/** Returns whether a directory is a data directory, a member directory, a WAL or a LevelDB. */
+function isOneInput(path: string, names: readonly string[]): boolean {
+  if (names.some((name) => isLevelFile(name) || parseSegmentName(name))) return true;
+  const parts = names.filter((name) => MEMBER_PARTS.includes(name));
+  if (parts.length === 0) return false;
+  const isOfMember = (name: string): boolean => MEMBER_PARTS.includes(name) || kindOfPath(name) !== 'foreign';
+  const hasMemberFile = (part: string): boolean =>
+    isDirectory(join(path, part)) && listNames(join(path, part)).some(isOfMember);
+  // A member that has lost all its files is still one, but a folder of backups can have a subfolder of such a name.
+  return parts.some(hasMemberFile) || !names.some((name) => isBackup(join(path, name)));
 }
 
 /** Returns the number of backups in a directory and the one modified last. Returns undefined if there is none. */

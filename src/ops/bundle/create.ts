@@ -29,6 +29,7 @@ import { DisplayNames } from '../../input/names.ts';
 import { isLockedLevel } from '../../input/operand.ts';
 import { localPathOf } from '../../input/sources.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
+import { memberAround } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import {
@@ -85,6 +86,11 @@ export async function createBundle(options: CreateOptions, context: Context): Pr
   if (isLockedLevel(path)) throw inUse(path, path);
   using input = await openInput(path, options, context);
   if (!options.acceptsDamage) input.assertSound();
+  const memberDir = input.withDisplayPaths(memberAround(input.path));
+  if (memberDir !== undefined)
+    context.notice?.(
+      `${input.name} lacks any writes that only its WAL holds; pass ${memberDir} to include them`,
+    );
   return await input.withDisplayPaths(create(options, input.context, input));
 }
 

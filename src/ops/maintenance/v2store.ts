@@ -10,6 +10,8 @@ import { chooseSegments } from '../../format/wal/name.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
+import { assertStopped } from '../../member/assert-stopped.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
 import { readSegments } from '../../member/reader.ts';
 import { findV2Data } from '../../member/v2-data.ts';
 
@@ -30,7 +32,7 @@ export interface V2StoreReport {
   firstRequest: string | undefined;
 }
 
-/** Reports the v2 data of a member. Throws if the WAL or the .snap file cannot be read. */
+/** Reports the v2 data of a member. Throws if it is running, or if the WAL or the .snap file cannot be read. */
 export async function checkV2Store(options: V2StoreOptions, context: Context): Promise<V2StoreReport> {
   using input = await openInput(options.dataDir, options, context);
   input.assertSound();
@@ -49,6 +51,7 @@ async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {
       hint: 'use --wal-dir if the WAL is elsewhere',
     });
   }
+  assertStopped(memberDatabaseOf(memberDir));
   const wal = await readSegments(segments, pacer);
   const { snap, ...report } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context.log);
   // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.

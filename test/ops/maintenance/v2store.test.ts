@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
@@ -74,4 +76,12 @@ test('does not report a directory without a WAL as clean', async (t) => {
   await assert.rejects(check(dataDir), { code: 'wal.sequence' });
   rmSync(walDir, { recursive: true });
   await assert.rejects(check(dataDir), { code: 'io.not-found' });
+});
+
+test('refuses a running member, whose WAL would look torn', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.5');
+  const child = spawn('flock', [join(dataDir, 'member', 'snap', 'db'), '-c', 'echo held; cat']);
+  t.after(() => child.stdin.end());
+  await once(child.stdout, 'data');
+  await assert.rejects(check(dataDir), { code: 'lock.held' });
 });
