@@ -9,10 +9,11 @@ import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { aimedEdit } from '../fuzz/edits.ts';
 import { unpacked } from '../support/fixtures.ts';
-import { copyFixture, copyMember, editRows, endOf, treeOf } from '../support/member-copy.ts';
+import { copyFixture, copyMember, endOf, treeOf } from '../support/member-copy.ts';
 import { damage, flipBit, type Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { assertSound, flagsAt, serveAt, serveInChild } from '../support/served.ts';
+import { SimulatedMember } from '../support/simulated-member.ts';
 import { SEED } from '../support/tier.ts';
 import { startCommand } from './refusal.ts';
 
@@ -102,8 +103,10 @@ describe('the program refuses', () => {
   });
 
   test('unauthenticated clients if authentication is enabled', async (t) => {
-    const dataDir = copyFixture(scratch(t), '3.6');
-    await editRows(dataDir, 'auth', { authEnabled: Uint8Array.of(1) });
+    const member = await SimulatedMember.start(t);
+    member.apply({ authUserAdd: { name: 'root', options: { noPassword: true } } });
+    member.apply({ authUserGrantRole: { user: 'root', role: 'root' } }, { authEnable: {} });
+    const dataDir = await member.directory();
     const served = await serveInChild(t, flagsAt(dataDir));
     const channel = await Channel.connect(served.endpoint);
     const request = rangeRequest.encode({ key: Buffer.from('a') });
