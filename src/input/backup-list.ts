@@ -3,7 +3,7 @@
  * overwritten backup must be reported as damaged.
  */
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
@@ -16,8 +16,6 @@ import { isLocalDirectory } from './operand.ts';
 export interface SkippedFile {
   path: string;
   reason: string;
-  /** Whether it is a data directory or a member directory. */
-  isMember?: true;
 }
 
 export interface BackupList {
@@ -26,6 +24,8 @@ export interface BackupList {
   skipped: SkippedFile[];
 }
 
+/** Enough for `DATE/HOST/member/wal/SEGMENT`. */
+const SEARCH_DEPTH = 5;
 const MEMBER_PARTS = ['member', 'snap', 'wal'];
 
 const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
@@ -59,7 +59,7 @@ export function listBackups(path: string): BackupList | undefined {
     const file = join(path, name);
     const reason = isDirectory(file) ? 'directory' : reasonToSkip(name);
     if (reason === undefined) list.paths.push(file);
-    else list.skipped.push({ path: file, reason, ...(isMemberDirectory(file) && { isMember: true }) });
+    else list.skipped.push({ path: file, reason });
   }
   return list;
 }
@@ -75,8 +75,17 @@ export function isRemoved(path: string): boolean {
   }
 }
 
-const isMemberDirectory = (path: string): boolean =>
-  ['member', 'snap'].some((name) => isDirectory(join(path, name)));
+/** Returns whether a skipped file is a backup, or a skipped directory has files of etcd in its first levels. */
+export function holdsData(path: string, depth = SEARCH_DEPTH): boolean {
+  try {
+    if (!isDirectory(path)) return isBackup(path) || parseSegmentName(basename(path)) !== undefined;
+    const names = depth > 0 ? listNames(path) : [];
+    return names.some((name) => MEMBER_PARTS.includes(name) || holdsData(join(path, name), depth - 1));
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
+}
 
 /** Returns whether a directory is a data directory, a member directory, a WAL or a LevelDB. */
 function isOneInput(path: string, names: readonly string[]): boolean {

@@ -1,10 +1,10 @@
 /** Lists the databases and WAL segments of an input, which may be any part of a member. */
 import { basename, join } from 'node:path';
 import { BadSectors } from '../bytes/disk/bad-sectors.ts';
-import { isThere, listNames } from '../bytes/disk/directory.ts';
+import { isThere, listNames, isDirectory } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { UsageError } from '../errors.ts';
-import { SNAP_DIRECTORY } from '../format/datadir.ts';
+import { SNAP_DIRECTORY, kindOfPath } from '../format/datadir.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
@@ -43,6 +43,16 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
     walDir,
     snapDir,
   };
+}
+
+/** Returns the copies that etcd has made of segments before it cut off their end. */
+export function listRepairedSegments(walDir: string): Segment[] {
+  return (isDirectory(walDir) ? listNames(walDir) : []).flatMap((file) => {
+    const name =
+      kindOfPath(file) === 'broken-segment' ? parseSegmentName(basename(file, '.broken')) : undefined;
+    const path = join(walDir, file);
+    return name ? { ...name, path, open: () => openFile(path) } : [];
+  });
 }
 
 /** Only its name tells where a segment belongs. */

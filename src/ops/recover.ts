@@ -7,7 +7,7 @@ import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
-import { type BackupList, listBackups } from '../input/backup-list.ts';
+import { type BackupList, listBackups, holdsData } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
@@ -70,13 +70,12 @@ export async function recover(
   const unlisted = lists
     .flatMap((list) => list.skipped)
     .filter(({ path }) => !paths.some((one) => resolve(one) === resolve(path)));
-  const members = unlisted.filter(({ isMember }) => isMember);
+  const withData = unlisted.filter(({ path }) => holdsData(path));
   const skipped = unlisted
-    .filter((one) => !members.includes(one))
+    .filter((one) => !withData.includes(one))
     .map(({ path, reason }) => `${path} is skipped: ${reason}`);
   const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
-  for (const { path } of members)
-    reasons.push(`${path} is a data directory, which must be passed on its own`);
+  for (const { path } of withData) reasons.push(`${path} holds data of etcd, and must be passed on its own`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
     inputs.push(await openDamagedInput(options.walDir, {}, context));
   return await inputs.reduce(

@@ -508,7 +508,7 @@ test('does not claim the end beside a data directory that lies among the backups
   mkdirSync(join(folder, 'current', 'member'), { recursive: true });
   const { verdict, limits } = await run(t, [await member.directory(), folder]);
   assert.equal(verdict, 'CONSISTENT');
-  assert.match(limits.join(), /current is a data directory/);
+  assert.match(limits.join(), /current holds data of etcd/);
 });
 
 test('doubts a backup with fewer entries than revisions that has another lease', async (t) => {
@@ -527,4 +527,30 @@ test('applies the entries that a consistent index in a later term would skip', a
   member.apply(put('a'), put('b'), put('c'));
   const { values } = await run(t, [await member.directory({ database, firstIndex: 4 })]);
   assert.deepEqual([...values.keys()].filter((key) => key.length === 1).sort(), ['a', 'b', 'c']);
+});
+
+test('names the committed writes that etcd has dropped in a repair of the WAL', async (t) => {
+  const [before, after] = [await memberWith(t, ...puts(3)), await memberWith(t, ...puts(3))];
+  before.apply(put('dropped'));
+  after.term++;
+  after.apply(put('later'));
+  const dataDir = await after.directory();
+  const segmentOf = (directory: string): string => filesIn(walPath(directory)).paths[0]!;
+  const copy = `${segmentOf(dataDir)}.broken`;
+  copyFileSync(segmentOf(await before.directory({ commit: before.lastIndex - 1 })), copy);
+  assert.equal((await run(t, [dataDir])).verdict, 'COMPLETE');
+  copyFileSync(segmentOf(await before.directory()), copy);
+  const { verdict, named } = await run(t, [dataDir]);
+  assert.deepEqual([verdict, named], ['PARTIAL', ['dropped']]);
+});
+
+test('is not COMPLETE beside a backup that a folder holds under a skipped name', async (t) => {
+  const member = await memberWith(t, ...puts(3));
+  const dataDir = await member.directory();
+  for (const name of ['later.db.part', '2026/12/later.db']) {
+    const folder = dirname(fileOf(t, await backupOf(member)));
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), await backupOf(member));
+    assert.equal((await run(t, [dataDir, folder])).verdict, 'CONSISTENT', name);
+  }
 });

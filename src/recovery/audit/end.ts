@@ -38,6 +38,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (tail) losses.push(tail);
   const gap = findGap(wals, audit);
   if (gap) later(gap);
+  auditRepairs(wals, audit);
   for (const one of wals) {
     if (await isPlaced(one, audit, isProven)) continue;
     if (isProven) later(`nothing shows that ${one.name} is older`);
@@ -81,6 +82,25 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     )
   )
     limits.push('the members were being changed');
+}
+
+/** etcd takes a zeroed sector for a torn write, and cuts off all that follows. Records a loss if that was committed. */
+function auditRepairs(wals: readonly WalWitness[], { witnesses, result, losses, keys }: AuditCase): void {
+  const isDropped = ({ index, term }: WalEntry): boolean => {
+    const terms = wals.flatMap(({ wal }) => wal.termAt(index) ?? []);
+    return terms.length > 0 ? !terms.includes(term) : index > result.index;
+  };
+  for (const { wal, name } of witnesses.repaired) {
+    function* dropped(upTo: number): Generator<WalEntry> {
+      for (const span of wal.spans())
+        for (const entry of span.entries({ after: 0, upTo })) if (isDropped(entry)) yield entry;
+    }
+    const count = countWrites(dropped(wal.commit));
+    if (count === 0) continue;
+    const message = `etcd has dropped at least ${plural(count, 'committed write')} in a repair; ${name} is the original`;
+    losses.push({ kind: 'entries', message });
+    for (const key of distinct(namedKeys(dropped(Infinity), 'not-applied'))) keys.push(key);
+  }
 }
 
 /** etcd 3.5 did not always write a promotion to the database. */

@@ -11,7 +11,7 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { listMemberFiles } from '../../input/member-files.ts';
+import { listMemberFiles, listRepairedSegments } from '../../input/member-files.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
@@ -59,6 +59,8 @@ export interface DatabaseWitness {
 export class Witnesses implements Disposable {
   readonly members: MemberWitness[] = [];
   readonly wals: WalWitness[] = [];
+  /** Segments as they were before etcd repaired them, each on its own. */
+  readonly repaired: Array<ExaminedWal & { name: string }> = [];
   readonly databases: DatabaseWitness[] = [];
   /** One sentence for each input whose damage may hide any file. */
   readonly unreadable: string[] = [];
@@ -93,6 +95,8 @@ export class Witnesses implements Disposable {
       if (member) member.wal = wal;
       this.wals.push(wal);
     }
+    for (const segment of listRepairedSegments(walDir))
+      this.repaired.push({ ...(await examineWal([segment], pacer)), name: segment.path });
     for (const path of databases) {
       this.#files.push(new FileSource(path));
       const database = await examineDatabase(this.#files.at(-1)!, member, pacer);
