@@ -9,6 +9,7 @@ import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { Value } from '../../format/proto/message.ts';
 import type { RequestName } from '../../format/proto/request.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
+import { NO_PASSWORD_USER } from '../../store/apply/users.ts';
 import type { Version } from '../../store/versions.ts';
 import type { AccessStats } from '../auth/access-stats.ts';
 import type { Access } from '../auth/access.ts';
@@ -204,8 +205,7 @@ class Login {
     if (!user) throw this.#failed();
     if (user.options?.noPassword) {
       this.#stats.loginsFailed++;
-      const text = 'auth: authentication failed, password was given for no password user';
-      throw new RpcError(STATUS.unknown, text);
+      throw new RpcError(STATUS.unknown, NO_PASSWORD_USER);
     }
     const options = { username: name, signal };
     if (!(await this.#passwords.matches(password, user.password, options))) throw this.#failed();

@@ -26,6 +26,10 @@ export const ROOT = 'root';
 const PASSWORD_COST = 10;
 /** The lowest cost that bcrypt allows. It is used when the resulting state is only inspected and then discarded. */
 export const THROWAWAY_PASSWORD_COST = 4;
+/** etcd's error for the password of a user who has none, and for a hash that is not base64. */
+export const NO_PASSWORD_USER = 'auth: authentication failed, password was given for no password user';
+const NO_PASSWORD = new Uint8Array();
+const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 const ENABLED_KEY = Buffer.from('authEnabled');
 const REVISION_KEY = Buffer.from('authRevision');
 const FIRST_REVISION = 1;
@@ -198,19 +202,26 @@ export class Users {
     if (name === '') throw rejected('etcdserver: user name is empty');
     if (this.user(name)) throw rejected('etcdserver: user name already exists');
     const options = request.options ?? { noPassword: false };
-    this.#writeUser({
-      name: encodeString(name),
-      password: passwordOf(request, options, this.#passwordCost),
-      roles: [],
-      options,
-    });
+    // Only etcd 3.4 adds a user without a hash, and it hashes an empty password too.
+    const isPlain = request.hashedPassword === '';
+    const password = options.noPassword ? NO_PASSWORD : this.#hashOf(request, isPlain);
+    this.#writeUser({ name: encodeString(name), password, roles: [], options });
   }
 
   changePassword(request: AuthUserChangePasswordRequest): void {
     const user = this.#known(request.name);
-    const options = user.options ?? { noPassword: false };
-    this.#writeUser({ ...user, password: passwordOf(request, options, this.#passwordCost) });
+    const isPlain = request.hashedPassword === '' && request.password !== '';
+    const password = user.options?.noPassword ? NO_PASSWORD : this.#hashOf(request, isPlain);
+    this.#writeUser({ ...user, password });
     this.onLogOut?.(request.name);
+  }
+
+  /** etcd 3.4 writes the plain password to the WAL, and each member hashes it with its own salt. */
+  #hashOf({ password, hashedPassword }: AuthUserChangePasswordRequest, isPlain: boolean): Uint8Array {
+    if (isPlain) return Buffer.from(hashSync(password, this.#passwordCost));
+    // Node.js decodes any text, but Go skips only line breaks.
+    if (!BASE64.test(hashedPassword.replaceAll(/[\r\n]/g, ''))) throw rejected(NO_PASSWORD_USER);
+    return Buffer.from(hashedPassword, 'base64');
   }
 
   deleteUser(name: string): void {
@@ -294,18 +305,4 @@ export function isPermissible({ key, rangeEnd }: Permission): boolean {
   if (key.length === 0) return false;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return rangeEnd.length === 0 || isOpen || compareBytes(key, rangeEnd) < 0;
-}
-
-/**
- * Returns the bcrypt hash to store for a user. etcd 3.4 writes the plain password to the WAL, and each member hashes
- * that password with its own salt.
- */
-function passwordOf(
-  { password, hashedPassword }: { password: string; hashedPassword: string },
-  { noPassword }: { noPassword: boolean },
-  cost: number,
-): Uint8Array {
-  if (noPassword) return new Uint8Array();
-  if (hashedPassword === '' && password !== '') return Buffer.from(hashSync(password, cost));
-  return Buffer.from(hashedPassword, 'base64');
 }

@@ -108,6 +108,21 @@ test('preserves the password and the options of a user, including absent options
   assert.equal(users.user('n')?.password.length, 0);
 });
 
+test('rejects a hash that is not base64, and keeps the auth revision', () => {
+  const state = new StateMachine();
+  state.accept({ authUserAdd: { name: 'u', hashedPassword: 'c2Vj\ncmV0' } });
+  const { revision } = state.applier.users;
+  for (const hashedPassword of ['$2a$10$N9qo8uLO', 'c2VjcmV', 'c2-j', 'c2==cmV0'])
+    assert.match(state.ask({ authUserChangePassword: { name: 'u', hashedPassword } })!, /no password user/);
+  assert.equal(state.applier.users.revision, revision);
+});
+
+test('hashes the empty password of a user whom etcd 3.4 has added', () => {
+  const state = new StateMachine({ passwordCost: 4 });
+  state.accept({ authUserAdd: { name: 'p' } });
+  assert.ok(compareSync('', Buffer.from(state.applier.users.user('p')!.password).toString()));
+});
+
 test('hashes the plain password in an entry of etcd 3.4', () => {
   const state = new StateMachine();
   state.accept({ authUserAdd: { name: 'p', password: 'plain' } });
