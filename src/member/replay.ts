@@ -25,7 +25,11 @@ const READ_ONLY_REQUESTS: readonly Outcome['what'][] = [
   'authRoleList',
 ];
 
-const UNORDERED = 'the role has several permissions for that key, in an unknown order';
+/** The reasons why a request that succeeds can have another effect. */
+const DISPUTED_EFFECTS: Partial<Record<Outcome['what'], string>> = {
+  authRoleGrantPermission: 'the role has several permissions for that key, in an unknown order',
+  authUserChangePassword: 'only etcd 3.4 accepts the empty password at a login',
+};
 
 /** A request that was rejected and had no effect. Every member rejects it in the same way. */
 export interface RejectedEntry {
@@ -119,7 +123,7 @@ export async function replayEntries(
       if (rejection && !READ_ONLY_REQUESTS.includes(what))
         rejected.push({ index, what, reason: rejection.message });
       if (isDisputed && !READ_ONLY_REQUESTS.includes(what))
-        disputed.push({ index, what, reason: rejection?.message ?? UNORDERED });
+        disputed.push({ index, what, reason: rejection?.message ?? DISPUTED_EFFECTS[what]! });
       if (bypassed && !READ_ONLY_REQUESTS.includes(what))
         ambiguous.push({ index, what, reason: bypassed.message });
     } catch (error) {

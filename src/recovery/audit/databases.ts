@@ -27,6 +27,7 @@ import {
   type PlacedState,
   placeState,
   authLeadOf,
+  isSameTtl,
 } from '../../state/comparison.ts';
 import { scanPuts } from '../../state/last-position.ts';
 import type { Pair } from '../../store/backend/backend.ts';
@@ -383,7 +384,7 @@ function hasOtherTtl({ rows, index }: PlacedState, { result, ownWals }: AuditCas
   const changed = new Set<bigint>();
   for (const { key, value } of rows.scan('lease')) {
     const [{ id, ttl }, later] = [leaseMessage.decode(value), result.rows.get('lease', key)];
-    if (later && leaseMessage.decode(later).ttl !== ttl) changed.add(id);
+    if (later && !isSameTtl(leaseMessage.decode(later).ttl, ttl)) changed.add(id);
   }
   const wal =
     changed.size > 0 ? [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal : undefined;

@@ -3,7 +3,7 @@ import { listNames } from '../../bytes/disk/directory.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { parseSnapName } from '../../format/snap/file.ts';
+import { parseSnapName, parseReceivedName } from '../../format/snap/file.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
@@ -259,7 +259,7 @@ function findGap(wals: readonly WalWitness[], { result, witnesses }: AuditCase):
   );
   const last = Math.max(
     ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
-    ...snapNames.map((name) => parseSnapName(name)?.index ?? 0),
+    ...snapNames.map((name) => parseSnapName(name)?.index ?? parseReceivedName(name) ?? 0),
   );
   return last > reach
     ? `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`

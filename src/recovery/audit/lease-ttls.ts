@@ -1,12 +1,9 @@
 /** Compares the TTLs of the source's leases with their grants. `verify` cannot, because a grant of a used id fails. */
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import { leaseKey } from '../../store/apply/leases.ts';
+import { leaseKey, RAISED_TTL_MAX } from '../../store/apply/leases.ts';
 import type { AuditCase } from './case.ts';
 import type { ProvenSource } from './source.ts';
-
-/** Longest TTL to which etcd raises a short one, in seconds: one and a half of its longest election timeout. */
-const RAISED_TTL_MAX = 75n;
 
 /**
  * Records a loss for a lease whose TTL no grant explains, if it differs in one bit from that of a grant, or if the lease

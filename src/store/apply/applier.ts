@@ -10,6 +10,7 @@ import type { Backend } from '../backend/backend.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { encodeIndex, indexOf } from '../schema/rows.ts';
+import { knownVersion } from '../versions.ts';
 import { Alarms, noSpace } from './alarms.ts';
 import { Cluster } from './cluster.ts';
 import { type Effects, effectsOn } from './effects.ts';
@@ -17,7 +18,13 @@ import { Leases } from './leases.ts';
 import { checkPermission } from './permissions.ts';
 import { costOf } from './quota.ts';
 import { isRejection } from './rejected.ts';
-import { asCheckedByEarlyReleases, LIVE_RULES, type ReplayRules, withoutReads } from './replay-rules.ts';
+import {
+  asCheckedByEarlyReleases,
+  LIVE_RULES,
+  type ReplayRules,
+  withoutReads,
+  REPLAY_RULES,
+} from './replay-rules.ts';
 import { isPermissible, Users } from './users.ts';
 
 /** Position of an entry in the WAL. */
@@ -138,24 +145,39 @@ export class Applier {
     const { authRoleGrantPermission: grant } = request;
     const isUncertain = grant !== undefined && this.users.isGrantUncertain(grant);
     const outcome = this.#requested(name, request, rules);
-    if (outcome.rejection && this.#mayHaveBypassed(name, request, rules))
-      return { ...outcome, isDisputed: true };
-    if (isUncertain && !outcome.rejection) return { ...outcome, isDisputed: true };
-    const { perm } = grant ?? {};
-    if (outcome.rejection && rules.mayGrantEmptyRange && perm && !isPermissible(perm))
-      return { ...outcome, isDisputed: true };
-    if (!outcome.rejection || !request.txn || rules === LIVE_RULES || this.#passesChecks(request))
-      return outcome;
-    const checked = asCheckedByEarlyReleases(rules.dropsTxnReads ? withoutReads(request.txn) : request.txn);
-    return this.#passesChecks({ ...request, txn: checked }) ? { ...outcome, isDisputed: true } : outcome;
+    const isDisputed = outcome.rejection
+      ? this.#mayHavePassed(name, request, rules)
+      : isUncertain || this.#mayHaveHashed(request, rules);
+    return isDisputed ? { ...outcome, isDisputed } : outcome;
   }
 
-  /** Returns whether an alarm from before the first entry lets a request pass, unless the member has restarted since. */
-  #mayHaveBypassed(name: RequestName, request: InternalRaftRequest, rules: ReplayRules): boolean {
-    if (!rules.alarmReplacesChecks || this.#alarms.lastRaised !== undefined) return false;
-    const passes = (onlyAlarm?: number): boolean =>
-      attempt(name, () => this.#check(name, request, onlyAlarm)).rejection === undefined;
-    return !passes() && this.alarms().some(({ alarm }) => passes(alarm));
+  /** Returns the rules of the oldest etcd that can have applied the current entry. The cluster may be upgraded since. */
+  #oldestRules(rules: ReplayRules): ReplayRules {
+    const version = rules === LIVE_RULES ? undefined : knownVersion(this.cluster.version ?? '');
+    return { ...rules, ...(version && REPLAY_RULES[version]) };
+  }
+
+  #mayHaveHashed({ authUserChangePassword: change }: InternalRaftRequest, rules: ReplayRules): boolean {
+    const isEmpty = change?.password === '' && change.hashedPassword === '';
+    return isEmpty && this.#oldestRules(rules).hashesEmptyPassword === true;
+  }
+
+  /** Returns whether another release, or a member without a restart, has applied a request that was rejected here. */
+  #mayHavePassed(name: RequestName, request: InternalRaftRequest, rules: ReplayRules): boolean {
+    if (rules === LIVE_RULES) return false;
+    const oldest = this.#oldestRules(rules);
+    const { perm } = request.authRoleGrantPermission ?? {};
+    if (oldest.mayGrantEmptyRange && perm && !isPermissible(perm)) return true;
+    const passes = (tried: InternalRaftRequest, onlyAlarm?: number): boolean =>
+      attempt(name, () => this.#check(name, tried, onlyAlarm)).rejection === undefined;
+    if (passes(request)) return false;
+    // The alarm that replaces the checks is the last one raised. That can have happened before the first entry.
+    const { lastRaised } = this.#alarms;
+    const replacing = lastRaised === undefined ? this.alarms().map(({ alarm }) => alarm) : [lastRaised];
+    const mayReplace = oldest.alarmReplacesChecks || rules.alarmReplacesChecks;
+    if (mayReplace && replacing.some((alarm) => passes(request, alarm))) return true;
+    const txn = request.txn && (rules.dropsTxnReads ? withoutReads(request.txn) : request.txn);
+    return txn !== undefined && passes({ ...request, txn: asCheckedByEarlyReleases(txn) });
   }
 
   #changed(change: ConfChange): Outcome {
@@ -174,10 +196,6 @@ export class Applier {
     if (!txn && onlyAlarm === undefined) return strict;
     const lenient = attempt(name, () => this.#run(name, txn ? { ...request, txn } : request, onlyAlarm));
     return lenient.rejection ? lenient : { ...lenient, bypassed: strict.rejection };
-  }
-
-  #passesChecks(request: InternalRaftRequest): boolean {
-    return attempt('txn', () => this.#check('txn', request)).rejection === undefined;
   }
 
   #check(name: RequestName, request: InternalRaftRequest, onlyAlarm?: number): void {

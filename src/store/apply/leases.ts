@@ -11,6 +11,8 @@ import { rejected } from './rejected.ts';
 
 /** Default minimum TTL of a lease, in seconds: 1.5 times the default election timeout of one second, rounded up. */
 const TTL_MIN = 2;
+/** Highest minimum that an election timeout can cause. The flag is not recorded in any file. */
+export const RAISED_TTL_MAX = 75;
 export const TTL_MAX = 9_000_000_000n;
 
 interface Lease {

@@ -20,12 +20,19 @@ export interface ReplayRules {
   alarmReplacesChecks: boolean;
   /** Whether earlier patch releases grant a permission that covers no key. Seen in etcd 3.4.23. */
   mayGrantEmptyRange?: boolean;
+  /** Whether a change to the empty password stores its hash. Later versions store no password. */
+  hashesEmptyPassword?: boolean;
   /** Whether raising an alarm of an unknown type stops etcd, also at each later start. Seen in etcd 3.5. */
   panicsOnUnknownAlarm?: boolean;
 }
 
 export const REPLAY_RULES: Record<Version, ReplayRules> = {
-  '3.4': { dropsTxnReads: true, alarmReplacesChecks: true, mayGrantEmptyRange: true },
+  '3.4': {
+    dropsTxnReads: true,
+    alarmReplacesChecks: true,
+    mayGrantEmptyRange: true,
+    hashesEmptyPassword: true,
+  },
   '3.5': {
     dropsTxnReads: true,
     alarmReplacesChecks: true,

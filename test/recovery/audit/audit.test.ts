@@ -390,3 +390,29 @@ test('ties a backup to the WAL of a restored member only by many common writes',
     assert.equal((await plan(backup, walPath(dataDir))).verdict, verdict);
   }
 });
+
+test('doubts a request that only the etcd before an upgrade has let pass', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const alarm = { memberId: 1n, alarm: ALARM_TYPE.nospace };
+  member.apply({ clusterVersionSet: { ver: '3.5.0' } });
+  member.apply({ authUserAdd: { name: 'root', options: { noPassword: true } } });
+  member.apply({ authUserGrantRole: { user: 'root', role: 'root' } }, { authEnable: {} });
+  member.apply({ alarm: { ...alarm, action: ALARM_ACTION.activate } }, remove('fork1'));
+  member.apply(
+    { alarm: { ...alarm, action: ALARM_ACTION.deactivate } },
+    { clusterVersionSet: { ver: '3.6.0' } },
+  );
+  await assertDoubted(/may have applied or rejected 1 request/, await walOf(member));
+});
+
+test('accepts a TTL that etcd has raised to its minimum', async (t) => {
+  const member = await branch(t, 'a', 3);
+  member.misapply({ leaseGrant: { id: 4n, ttl: 5n } }, { leaseGrant: { id: 4n, ttl: 8n } });
+  await assertProven(await member.directory());
+});
+
+test('doubts a member beside the remains of a later database from the leader', async (t) => {
+  const dataDir = await (await branch(t, 'a', 3)).directory();
+  writeFileSync(join(dataDir, 'member', 'snap', '0000000000000038.snap.db'), '');
+  await assertDoubted(/the cluster has reached entry 56/, dataDir);
+});
