@@ -74,6 +74,20 @@ export class Contents {
     if (folder.hasBackup) for (const one of folder.unknown.splice(0)) this.#set(one, 'database');
   }
 
+  /** The archives that the choice of one database would leave unread. */
+  get otherArchives(): string[] {
+    return this.#databaseCount === 1 ? this.#namesOf('packed') : [];
+  }
+
+  /** Records that an archive holds a database too. */
+  addDatabase(name: string): void {
+    this.#set(name, 'database');
+  }
+
+  #namesOf(meaning: Meaning): string[] {
+    return [...this.#found].filter(([, one]) => one === meaning).map(([name]) => name);
+  }
+
   #set(path: string, meaning: Meaning): void {
     this.#databaseCount += Number(meaning === 'database') - Number(this.#found.get(path) === 'database');
     this.#found.set(path, meaning);
@@ -88,7 +102,7 @@ export class Contents {
     if (this.#walDirectory !== undefined) return [this.#walDirectory];
     if (only !== undefined && more.length === 0 && !this.hasCertificates) return [this.#meantBy(only)];
     for (const meaning of ['database', 'packed'] as const) {
-      const names = [...this.#found].filter(([, one]) => one === meaning).map(([name]) => name);
+      const names = this.#namesOf(meaning);
       if (names.length > 0) return names;
     }
     return [];

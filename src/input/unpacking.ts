@@ -14,14 +14,18 @@ import {
   ToolError,
   UnsupportedError,
   UsageError,
+  RefusedError,
 } from '../errors.ts';
-import { type ArchiveLimits, readParts } from '../format/archive/reader.ts';
+import { ChunkReader } from '../format/archive/chunk-reader.ts';
+import { containerOfStart } from '../format/archive/container.ts';
+import { type ArchiveLimits, readParts, type ReadPartsOptions } from '../format/archive/reader.ts';
 import { kindOfPath } from '../format/datadir.ts';
 import { emptyFile } from '../store/database.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
+import { HEAD_SIZE, isDatabase } from './file-type.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { checkBundle } from './manifest-check.ts';
 import { type Manifest, MANIFEST_NAME } from './manifest.ts';
@@ -95,6 +99,8 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
   } catch (error) {
     keep(error);
   }
+  for (const name of contents.otherArchives)
+    if (await mayHoldDatabase(join(directory, name), { limits, disk, signal })) contents.addDatabase(name);
   const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
   const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
   const isOnlyChoice = writer.count === 0 && inner !== '';
@@ -124,6 +130,21 @@ export async function unpack(packed: PackedFile, context: Context): Promise<Unpa
     damage,
     manifest,
   };
+}
+
+/** Returns whether an archive has a database or a further archive, or is too damaged to show that it has none. */
+async function mayHoldDatabase(path: string, options: Omit<ReadPartsOptions, 'report'>): Promise<boolean> {
+  try {
+    for await (const { name, chunks } of readParts(path, { ...options, report() {} })) {
+      const head = await new ChunkReader(chunks).peek(HEAD_SIZE);
+      if (isDatabase(head) || containerOfStart(head) || name.endsWith('.db')) return true;
+    }
+    return false;
+  } catch (error) {
+    if (error instanceof UnsupportedError) return basename(path).includes('.db.');
+    if (error instanceof CorruptError || error instanceof RefusedError) return true;
+    throw error;
+  }
 }
 
 /** An archive can hold a file and a directory of one name. The file is kept. */

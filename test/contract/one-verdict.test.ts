@@ -7,10 +7,11 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { role } from '../../src/format/proto/authpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { v2Request } from '../../src/format/proto/v2pb.ts';
 import { runProgram } from '../cli/program.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
-import { editRows } from '../support/member-copy.ts';
+import { appendTo, copyFixture, editRows } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
 
@@ -267,4 +268,33 @@ test('takes a folder of backups for one, although a subfolder is named like that
     mkdirSync(join(folder, name));
     assert.deepEqual(exitCodesOf(['verify', folder], ['recover', folder]), [0, 0], name);
   }
+});
+
+test('counts a nested archive beside a backup only if it holds a database', (t) => {
+  const cwd = scratch(t);
+  for (const name of ['mon.db', 'tue.db']) writeFileSync(join(cwd, name), readFixture('snap/snap-3.6.db'));
+  writeFileSync(join(cwd, 'notes.txt'), 'text');
+  const exitCodeWith = (inner: string): unknown => {
+    execFileSync('tar', ['-czf', 'inner.tgz', inner], { cwd });
+    execFileSync('tar', ['-cf', 'all.tar', 'mon.db', 'inner.tgz'], { cwd });
+    return runProgram(['verify', join(cwd, 'all.tar')]).exitCode;
+  };
+  assert.deepEqual([exitCodeWith('notes.txt'), exitCodeWith('tue.db')], [0, 1]);
+});
+
+test('does not take two names that are not UTF-8 for one', (t) => {
+  const cwd = scratch(t);
+  mkdirSync(join(cwd, 'all'));
+  for (const name of ['m\xe4rz.db', 'm\xf6rz.db'])
+    writeFileSync(Buffer.from(join(cwd, 'all', name), 'latin1'), readFixture('snap/snap-3.6.db'));
+  execFileSync('tar', ['-cf', 'all.tar', 'all'], { cwd });
+  assert.deepEqual(exitCodesOf(['verify', join(cwd, 'all.tar')]), [1]);
+});
+
+test('does not bundle a member with v2 keys as its database alone', (t) => {
+  const dataDir = copyFixture(scratch(t), '3.5');
+  const data = v2Request.encode({ id: 1n, method: 'PUT', path: '/1/leader', val: 'x' }, { zeros: 'write' });
+  appendTo(dataDir, (writer) => writer.entry({ type: 0, term: 2, index: 34, data }));
+  const { stderr } = runProgram(['bundle', 'create', dataDir, '-o', join(scratch(t), 'x.db.gz')]);
+  assert.match(stderr, /keys of the v2 API/);
 });

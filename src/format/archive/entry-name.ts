@@ -6,6 +6,8 @@ const SEGMENT_BYTES_MAX = 255;
 const DEPTH_MAX = 64;
 // oxlint-disable-next-line no-control-regex
 const CONTROL = /[\u0000-\u001f\u007f-\u009f]/;
+/** A decoder puts this character in place of invalid bytes. */
+const REPLACEMENT = '\ufffd';
 const DRIVE = /^[A-Za-z]:/;
 
 /** Checks of a name, in the order in which they run. */
@@ -64,6 +66,8 @@ export class EntryNames {
   add({ entryName, partName }: { entryName: string; partName: string }): string | undefined {
     const folded = fold(partName);
     const earlier = this.#parts.get(folded);
+    if (earlier !== undefined && entryName.includes(REPLACEMENT))
+      return 'its name is not UTF-8, and reads like that of an earlier file';
     if (earlier === partName && this.has(entryName)) return undefined;
     if (earlier !== undefined) return 'the archive has a file of that name already';
     if (this.#directories.has(folded)) return 'the archive has a directory of that name already';

@@ -30,7 +30,9 @@ import { isLockedLevel } from '../../input/operand.ts';
 import { localPathOf } from '../../input/sources.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import { memberAround } from '../../member/locate.ts';
-import { recognise } from '../../member/paths.ts';
+import { recognise, type InputPaths } from '../../member/paths.ts';
+import { describeV2Keys } from '../../member/v2-data.ts';
+import { readUsableWal } from '../../member/wal-reading.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
 import {
   type BundleContents,
@@ -114,7 +116,7 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       { ...input, name: source, acceptsDamage, opened, madeWith, madeAt },
       context,
     );
-    if (container === 'db.gz') assertNothingLost(contents.manifest, source);
+    if (container === 'db.gz') await assertNothingLost(contents, source, context);
     const fingerprint = fingerprintOf(contents.input);
     const files = filesOf(contents, container, context);
     const content = {
@@ -191,17 +193,34 @@ async function copyFrom(
   return { path: scratch, cuts: await copyRunningMember(member, scratch, context) };
 }
 
-function assertNothingLost({ log, consistentIndex = 0, kind, damage }: Manifest, source: string): void {
+async function assertNothingLost(
+  { manifest, input }: BundleContents,
+  source: string,
+  context: Context,
+): Promise<void> {
+  const { log, consistentIndex = 0, kind, damage } = manifest;
   if (damage.length > 0) {
     throw new RefusedError('bundle.manifest', `${source} is damaged, and only a manifest can record that`, {
       hint: 'bundle it as .tar.gz',
     });
   }
+  await assertNoV2Keys(input, source, context);
   if (kind === 'running member' || log === undefined || log.lastIndex <= consistentIndex) return;
   const message = `the database of ${source} is at entry ${consistentIndex}, and its log goes on to ${log.lastIndex}`;
   throw new RefusedError('bundle.log', `${message}: without the log those writes are lost`, {
     hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${pathArgument(source)} --keep-tail -o FILE`,
   });
+}
+
+async function assertNoV2Keys(
+  { memberDir, walDir }: InputPaths,
+  name: string,
+  context: Context,
+): Promise<void> {
+  if (memberDir === undefined) return;
+  const { wal } = await readUsableWal(walDir!, new Pacer({ signal: context.signal }));
+  const message = describeV2Keys({ name, snapDir: join(memberDir, 'snap'), wal }, context.log);
+  if (message) throw new RefusedError('bundle.log', message, { hint: 'bundle it as .tar.gz' });
 }
 
 type BundledFile = ArchiveFile & ExpectedPart;
