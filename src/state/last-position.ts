@@ -25,7 +25,9 @@ export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
   const record = new RecordView();
   await eachPage(file, undefined, (page) => {
     if (!isReadableLeaf(page)) return;
-    const revision = lastRevisionIn(page, record);
+    // The first page counts on its own too, because a lost overflow page refutes none of its records.
+    const parts = new Set([page, withOverflow(page, page.count, file)]);
+    const revision = Math.max(...Array.from(parts, (part) => lastRevisionIn(part, record)));
     last.revision = Math.max(last.revision, revision);
     if (revision === 0) last.index = Math.max(last.index, consistentIndexIn(page));
   });
