@@ -180,6 +180,8 @@ async function findWalContradiction(
   tree: StateTree,
   { wals, pacer }: ReadableInputs,
 ): Promise<CorruptError | undefined> {
+  // A partial recovery lacks writes of the WAL, and its origin record says so.
+  if (database.origin?.isLossy && !database.member) return undefined;
   // If the term does not fit, the consistent index may be the damaged field, which only the records show.
   const { source } = tree;
   const schema = {
