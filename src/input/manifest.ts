@@ -107,7 +107,7 @@ const time = textOf(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/, 'a time as 2026-
 
 /** The only part names that a bundle may have. All are safe to use as paths. */
 const PART_NAME =
-  /^(?:snapshot\.db|member\/snap\/(?:db|[0-9a-f]{16}-[0-9a-f]{16}\.snap|[0-9a-f]{16}\.snap\.db)|member\/wal\/[0-9a-f]{16}-[0-9a-f]{16}\.wal)$/;
+  /^(?:snapshot\.db|member\/snap\/(?:db|[0-9a-f]{16}-[0-9a-f]{16}\.snap|[0-9a-f]{16}\.snap\.db)|member\/wal\/[0-9a-f]{16}-[0-9a-f]{16}\.wal(?:\.broken)?)$/;
 
 type FieldsOf<T> = { [K in keyof T]-?: Read<Exclude<T[K], undefined>> };
 

@@ -17,6 +17,7 @@ import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
+import { createBundle } from '../../src/ops/bundle/create.ts';
 import type { RecoverReport } from '../../src/ops/recover-summary.ts';
 import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
@@ -542,6 +543,12 @@ test('names the committed writes that etcd has dropped in a repair of the WAL', 
   copyFileSync(segmentOf(await before.directory()), copy);
   const { verdict, named } = await run(t, [dataDir]);
   assert.deepEqual([verdict, named], ['PARTIAL', ['dropped']]);
+  const file = join(scratch(t), 'member.tar.gz');
+  await createBundle(
+    { paths: [dataDir], to: { file }, container: 'tar.gz', madeWith: 'test' },
+    plainContext(),
+  );
+  assert.deepEqual((await run(t, [file])).named, ['dropped']);
 });
 
 test('is not COMPLETE beside a backup that a folder holds under a skipped name', async (t) => {

@@ -26,6 +26,7 @@ import {
   DAMAGE_MAX,
   type Manifest,
 } from '../../input/manifest.ts';
+import { listRepairedSegments } from '../../input/member-files.ts';
 import { existsLocally } from '../../input/operand.ts';
 import { unsupportedVersionOf } from '../../member/data-version.ts';
 import {
@@ -155,7 +156,10 @@ async function chooseFiles(
     ...[...new Set([...chosen.snaps, ...later])]
       .sort()
       .map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),
-    ...chosen.segments.map(({ path }) => ({ name: `member/wal/${basename(path)}`, path })),
+    ...[...chosen.segments, ...listRepairedSegments(walDir)].map(({ path }) => ({
+      name: `member/wal/${basename(path)}`,
+      path,
+    })),
   ];
   return { files, log };
 }

@@ -2,7 +2,7 @@
  * Copies a running member to a data directory. The database is fetched from the server first, and the WAL is then
  * copied up to its last complete record.
  */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { extentChunks } from '../../bytes/disk/chunks.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
@@ -14,6 +14,7 @@ import { formatSegmentName } from '../../format/wal/name.ts';
 import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
 import type { BundleCut } from '../../input/manifest.ts';
+import { listRepairedSegments } from '../../input/member-files.ts';
 import { CHANGED, retryIfChanged } from '../../member/changing-files.ts';
 import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
@@ -112,6 +113,11 @@ async function copyWal(
     const cutBytes = await copyStart(segment.path, join(to.walDir, name), sizeBytes, context);
     if (cutBytes > 0) cuts.set(name, { sizeBytes: cutBytes, reason: end.reason });
     if (isLast) break;
+  }
+  for (const { path } of listRepairedSegments(from.walDir)) {
+    const copy = join(to.walDir, basename(path));
+    removeTree(context.disk, copy);
+    await copyStart(path, copy, undefined, context);
   }
   return cuts;
 }
