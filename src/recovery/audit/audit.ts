@@ -3,7 +3,7 @@
  * inputs itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
  * `../README.md` explains the proof.
  */
-import { OTHER_WRITES, v3RequestOf } from '../../check/agreement/writes.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -20,7 +20,7 @@ import type { BucketName } from '../../store/schema/buckets.ts';
 import { isEdited } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAbsentWrites } from './absent-writes.ts';
-import type { AuditCase, RecoveryClaim } from './case.ts';
+import { ACCOUNT_WRITES, type AuditCase, type RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
@@ -45,7 +45,6 @@ export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'g
   isExact: boolean;
 }
 
-const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
 const NO_SOURCE: Loss = {
   kind: 'unproven',
   message: 'a value may be wrong: the result has no undamaged source, so nothing confirms it',

@@ -3,6 +3,7 @@ import type { Disk } from '../../bytes/disk/disk.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { checkAgreement } from '../../check/agreement.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
+import { OTHER_WRITES } from '../../check/agreement/writes.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
 import { isCertainSpan } from '../../member/effective-wal.ts';
 import type { BaseKind } from '../../state/base.ts';
@@ -12,6 +13,9 @@ import type { Until } from '../../state/until.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { Version } from '../../store/versions.ts';
 import type { DatabaseWitness, WalWitness, Witnesses } from './witnesses.ts';
+
+/** Requests that change users, roles or authentication. */
+export const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
 
 /** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
 export interface RecoveryClaim {

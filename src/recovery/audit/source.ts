@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
 import { countWrites, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
@@ -17,6 +18,7 @@ import { type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
+import { stale } from '../../store/apply/permissions.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -27,7 +29,7 @@ import { MvccStore } from '../../store/mvcc/store.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
-import { type AuditCase, findContradiction } from './case.ts';
+import { type AuditCase, findContradiction, ACCOUNT_WRITES } from './case.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
 
@@ -308,7 +310,31 @@ async function replayAndCompare(
     audit.guessedIndex = first.index;
     return void losses.push({ kind: 'entries', message });
   }
+  const outdated = replayed!.rejected.find(({ reason }) => reason === stale().message);
+  if (outdated && !(await isAuthRevisionConfirmed(links, source, pacer))) {
+    const message = `etcd may have applied entry ${outdated.index}: only the auth revision of ${source.witness!.name} refuses it, and no entry confirms that revision`;
+    audit.guessedIndex = outdated.index;
+    return void losses.push({ kind: 'entries', message });
+  }
   return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
+}
+
+/** Returns whether a checksum covers the auth revision of the source, or its clients and their changes have reached it. */
+async function isAuthRevisionConfirmed(
+  links: readonly EntryLink[],
+  { witness, schema, index }: ProvenSource,
+  pacer: Pacer,
+): Promise<boolean> {
+  if (!witness || witness.isSealed) return true;
+  const { span } = links[0]!;
+  let reached = 1;
+  for (const entry of span.entries({ after: 0, upTo: span.lastIndex })) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const request = requestIn(entry);
+    reached = Math.max(reached, request?.header?.authRevision ?? 0);
+    if (entry.index <= index && ACCOUNT_WRITES.some((name) => request?.[name])) reached++;
+  }
+  return reached >= (schema.authRevision ?? 0);
 }
 
 /** Returns the index of a put that may succeed only because the source holds the effect of a later entry. */

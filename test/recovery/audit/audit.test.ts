@@ -416,3 +416,27 @@ test('doubts a member beside the remains of a later database from the leader', a
   writeFileSync(join(dataDir, 'member', 'snap', '0000000000000038.snap.db'), '');
   await assertDoubted(/the cluster has reached entry 56/, dataDir);
 });
+
+describe('for a write with an old auth revision that only the WAL holds', () => {
+  async function directory(t: TestContext, { isFlipped }: { isFlipped: boolean }): Promise<string> {
+    const member = await branch(t, 'a', 3);
+    const { users } = member.applier;
+    member.apply({ authUserAdd: { name: 'root', options: { noPassword: true } } });
+    member.apply({ authUserGrantRole: { user: 'root', role: 'root' } }, { authEnable: {} });
+    const header = { id: 1n, username: 'root', authRevision: users.revision };
+    const firstIndex = member.lastIndex + 1;
+    member.apply({ header, ...remove('fork1') });
+    if (isFlipped) member.backend.put('auth', text('authRevision'), encodeIndex(users.revision + 8));
+    else member.apply({ header, authRoleAdd: { name: 'r' } });
+    member.append({ header, ...put('late') });
+    return await member.directory({ firstIndex });
+  }
+
+  test('doubts the refusal if no entry explains the revision of the database', async (t) => {
+    await assertDoubted(/no entry confirms that revision/, await directory(t, { isFlipped: true }));
+  });
+
+  test('accepts it after a change of the roles', async (t) => {
+    await assertProven(await directory(t, { isFlipped: false }));
+  });
+});
