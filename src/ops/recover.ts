@@ -61,7 +61,10 @@ export async function recover(
     try {
       inputs.push(await openWithFiles(path, options, context));
     } catch (error) {
-      const isListed = error instanceof ToolError && error.code === 'io.not-found' && !paths.includes(path);
+      const isListed =
+        error instanceof ToolError &&
+        ['io.not-found', 'kind.several'].includes(error.code) &&
+        !paths.includes(path);
       if (!isListed && !isUnreadable(error)) throw error;
       unreadable.set(path, error);
     }

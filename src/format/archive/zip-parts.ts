@@ -23,6 +23,8 @@ const DEFLATED = 8;
 const FILE_TYPE = 0o170000;
 const REGULAR_FILE = 0o100000;
 const DIRECTORY = 0o040000;
+/** `zip` gives this type to the data that it has read from standard input. */
+const PIPE = 0o010000;
 const SYMBOLIC_LINK = 0o120000;
 
 /** The message of yauzl for a missing central directory. */
@@ -136,7 +138,7 @@ function problemOf(entry: Yauzl.Entry, name: string): string | undefined {
   const problem = problemOfName(name);
   if (problem) return problem;
   const type = (entry.externalFileAttributes >>> 16) & FILE_TYPE;
-  if (type !== 0 && type !== REGULAR_FILE && type !== DIRECTORY)
+  if (type !== 0 && ![REGULAR_FILE, DIRECTORY, PIPE].includes(type))
     return 'it is not a regular file (link or device)';
   if (name.endsWith('/')) return entry.uncompressedSize > 0 ? 'it is a directory with content' : undefined;
   if (entry.isEncrypted()) return 'it is encrypted; unpack the file first';

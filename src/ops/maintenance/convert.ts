@@ -142,7 +142,7 @@ async function convertMember(
   const { member } = input;
   const target = { dataDir: options.output, walDir: undefined };
   assertFree(target);
-  const files = member.entries.filter(({ kind }) => kind === 'segment' || kind === 'snapshot');
+  const files = member.entries.filter(({ kind }) => ['segment', 'broken-segment', 'snapshot'].includes(kind));
   if (!files.some(({ kind }) => kind === 'segment')) throw missingLog(member);
   for (const path of [input.database, ...files.map((file) => file.path)]) assertStopped(path);
   assertNothingReceived(join(member.memberPath, SNAP_DIRECTORY));
@@ -156,7 +156,7 @@ async function convertMember(
   const walDir = stageWithin(context.disk, staged, join(memberDir, WAL_DIRECTORY), owner);
   const snapDir = stageWithin(context.disk, staged, join(memberDir, SNAP_DIRECTORY), owner);
   for (const { path, kind } of files)
-    await copyFile(disk, path, join(kind === 'segment' ? walDir : snapDir, basename(path)), pacer);
+    await copyFile(disk, path, join(kind === 'snapshot' ? snapDir : walDir, basename(path)), pacer);
   const path = join(snapDir, DATABASE_NAME);
   const result = await ENGINES[options.to].create(disk, path, (target) =>
     convertDatabase(input, { path, target }, pacer),

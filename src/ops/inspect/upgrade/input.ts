@@ -60,7 +60,7 @@ async function readOnce(
   const found: Finding[] = [];
   const { files: input, context } = opened;
   const isRunning = opened.isLocked();
-  const fingerprint = isRunning ? undefined : opened.fingerprint();
+  const fingerprint = opened.fingerprint();
   const report: FindingSink = (finding) => void found.push(finding);
   using database = openDatabase(input.database, report);
   try {
@@ -69,10 +69,9 @@ async function readOnce(
     const schema = schemaOfBolt(database.bolt, report);
     if (hasChanged(database)) return CHANGED;
     const member = await readMemberState(input, schema, isRunning, context);
-    const isUnchanged =
-      fingerprint === undefined || (opened.fingerprint() === fingerprint && !hasChanged(database));
-    // Retry after an error from a running member, because it may be writing a WAL record or purging old files.
-    if (!isUnchanged || (isRunning && !isLast && member instanceof ToolError)) return CHANGED;
+    const isUnchanged = opened.fingerprint() === fingerprint && (isRunning || !hasChanged(database));
+    // A running member may be writing a WAL record or purging old files, so its errors count only if it is idle.
+    if (isRunning ? member instanceof ToolError && !(isLast && isUnchanged) : !isUnchanged) return CHANGED;
     return { input, isRunning, schema, sizeBytes: database.bolt.sizeBytes, member, found };
   } catch (error) {
     if (error instanceof CorruptError && hasChanged(database)) return CHANGED;
