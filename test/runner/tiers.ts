@@ -95,6 +95,7 @@ export const GATE = [
   'ops/maintenance/v2store',
   'recovery/replay-to',
   'recovery/bases',
+  'recovery/audit/absent-writes',
   'recovery/audit/audit',
   'recovery/plan',
   'recovery/salvage/repair-history',

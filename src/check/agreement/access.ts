@@ -55,7 +55,8 @@ const leaseItem = (id: bigint): string => `lease ${formatId(BigInt.asUintN(64, i
 const adminItems = (name: string): string[] => [userItem(name), grantItem(name, ROOT), roleItem(ROOT)];
 
 /** Reports each lease, user and role that contradicts its last entry. Throws `CorruptError` if a row does not decode. */
-export async function compareAccess({ file, rows, schema, wal, sink, pacer }: Subject): Promise<void> {
+export async function compareAccess(subject: Subject): Promise<void> {
+  const { file, rows, schema, wal, sink, onAbsentWrite, pacer } = subject;
   const { consistentIndex = 0, isAuthEnabled, alarms, authRevision = 0 } = schema;
   const users = new Users(new Overlay(rows));
   const suspects = new Map<string, Suspect>();
@@ -92,6 +93,9 @@ export async function compareAccess({ file, rows, schema, wal, sink, pacer }: Su
     const isAdmin =
       username === ROOT ||
       (users.rightsOf(username)?.isRoot === true && adminItems(username).every(isUnchanged));
+    // The keys of a lease decide whether another user may revoke it.
+    if (permits === 'current admin' && username !== '')
+      onAbsentWrite?.({ index, key: '', needsRefusal: true });
     const isPermitted = {
       anyone: true,
       admin: isAdmin,

@@ -77,7 +77,7 @@ export async function checkLastWrite(
   // A trial keeps the effect of a write, so it serves only up to the first one.
   let doubtfulTrial = subject.onAbsentWrite && new Trial(subject);
   const reportAbsent = (index: number, op: RequestOp): undefined => {
-    subject.onAbsentWrite?.({ index, key: latin1(firstKeyOf(op)), isAtEnd: true });
+    subject.onAbsentWrite?.({ index, key: latin1(firstKeyOf(op)), needsRefusal: true });
     doubtfulTrial = undefined;
   };
 

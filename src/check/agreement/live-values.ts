@@ -9,12 +9,13 @@
  * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
  * - The WAL has a put that differs from the value as only damage does.
  *
- * A stale page brings back an old record. That shows if the last write of its key is a deletion, or an update whose guard
+ * A stale page brings back an old record. That shows if the last write of its key is a deletion or an update whose guards
  * the record satisfies, or if an entry has revoked its lease.
  *
  * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
 import { compareBytes, latin1, showBytes, fromLatin1 } from '../../bytes/memory/order.ts';
+import { requestName } from '../../format/proto/request.ts';
 import {
   COMPARE_RESULT,
   COMPARE_TARGET,
@@ -26,6 +27,7 @@ import { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { checkPermission } from '../../store/apply/permissions.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
+import { holdsFor } from '../../store/apply/txn.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
@@ -46,6 +48,7 @@ import {
   v3RequestOf,
   writeOf,
   isInRange,
+  canFail,
 } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
@@ -105,6 +108,9 @@ export async function compareLiveValues(
   return values.report();
 }
 
+/** The outcome of the checks for alarms and permissions. */
+type Access = 'allowed' | 'refused' | 'unknown';
+
 class LiveValues {
   readonly #subject: Subject;
   readonly #input: AlignmentInput;
@@ -115,8 +121,8 @@ class LiveValues {
   #coveredAbove: number;
   /** The lowest revisions that guarded updates confirm, in ascending order. */
   #updates: number[] = [];
-  /** The deletions of ranges that have been passed, and cannot have failed. */
-  readonly #rangeDeletions: Array<{ range: ScanRange; index: number }> = [];
+  /** The deletions of ranges that have been passed, except for the refused ones. */
+  readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: Access }> = [];
   /** The missing leases of the records, each with the index of an entry that revokes it, or 0. */
   readonly #missingLeases = new Map<bigint, number>();
   #applier: Applier | undefined;
@@ -173,22 +179,28 @@ class LiveValues {
   #markObsolete(request: InternalRaftRequest, op: RequestOp, index: number): void {
     const { deleteRange: range } = request;
     const hasRoom = this.#rangeDeletions.length < RANGE_DELETIONS_MAX;
-    if (range?.rangeEnd.length && hasRoom && this.#isAllowed(request, index)) {
+    const access = range?.rangeEnd.length && hasRoom ? this.#accessOf(request, index) : 'refused';
+    if (range && access !== 'refused') {
       // The buffer of the entry is reused.
       const [key, rangeEnd] = [Uint8Array.from(range.key), Uint8Array.from(range.rangeEnd)];
-      this.#rangeDeletions.push({ range: scanOf({ key, rangeEnd }), index });
+      this.#rangeDeletions.push({ range: scanOf({ key, rangeEnd }), index, access });
     }
-    const change = request.leaseRevoke ? undefined : certainChangeOf(op);
-    if (!change || !this.#keys.find(change.key, 0, change.key.length, false) || !this.#isUndecided()) return;
-    if ((change.guard ?? this.#revision) === this.#revision && this.#isAllowed(request, index))
-      this.#setObsolete(index);
+    const key = request.leaseRevoke ? undefined : onlyKeyOf(op);
+    if (!key || !this.#keys.find(key, 0, key.length, false) || !this.#isUndecided()) return;
+    if (replaces(op, this.#change().bytes)) this.#replaceBy(index, this.#accessOf(request, index));
+  }
+
+  #replaceBy(index: number, access: Access): void {
+    if (access === 'allowed') this.#setObsolete(index);
+    if (access === 'unknown')
+      this.#subject.onAbsentWrite?.({ index, key: latin1(keyOfChange(this.#change())), needsRefusal: true });
   }
 
   #markDeletedInRange(): void {
     if (this.#rangeDeletions.length === 0 || !this.#isUndecided()) return;
     const key = keyOfChange(this.#change());
-    const deletion = this.#rangeDeletions.find(({ range }) => isInRange(key, range));
-    if (deletion) this.#setObsolete(deletion.index);
+    for (const { range, index, access } of this.#rangeDeletions)
+      if (!this.#has(OBSOLETE) && isInRange(key, range)) this.#replaceBy(index, access);
   }
 
   /** Returns whether the current key is live below the compaction, and no entry that has been passed writes it. */
@@ -233,20 +245,23 @@ class LiveValues {
       this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;
   }
 
-  /** Returns whether neither an alarm nor authentication can have rejected a request. */
   #isAllowed(request: InternalRaftRequest, index: number): boolean {
-    if (index > this.#input.lastRestrictedIndex) return true;
+    return this.#accessOf(request, index) === 'allowed';
+  }
+
+  /** The database shows the alarms and the permissions only after their last change. */
+  #accessOf(request: InternalRaftRequest, index: number): Access {
+    if (index > this.#input.lastRestrictedIndex) return 'allowed';
     const { rows, schema, wal } = this.#subject;
-    const name = request.put ? 'put' : request.deleteRange && 'deleteRange';
-    if (!name || schema.alarms.length > 0 || index <= wal.cluster.lastAccessChange) return false;
+    if (schema.alarms.length > 0 || index <= wal.cluster.lastAccessChange) return 'unknown';
     const backend = new Overlay(rows);
     this.#applier ??= new Applier(backend, new MvccStore(backend), { hasTerm: false });
     try {
-      checkPermission(name, request, this.#applier);
-      return true;
+      checkPermission(requestName(request)!, request, this.#applier);
+      return 'allowed';
     } catch (error) {
       if (!isRejection(error)) throw error;
-      return false;
+      return 'refused';
     }
   }
 
@@ -325,16 +340,31 @@ function isGuardedUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revisi
   );
 }
 
-/** Returns the one key that an operation deletes, or writes if that key has the mod revision `guard`. */
-function certainChangeOf(op: RequestOp): { key: Uint8Array; guard?: number } | undefined {
+/** Returns the key of a deletion, or the one key on which the branch of a transaction depends. */
+function onlyKeyOf(op: RequestOp): Uint8Array | undefined {
   const { compare = [], success = [op] } = op.requestTxn ?? {};
-  const { requestPut: put, requestDeleteRange: range } = success[0] ?? {};
-  const isPlain = put ? !put.lease && compare.length > 0 : range?.key.length && range.rangeEnd.length === 0;
-  if (!isPlain || success.length > 1 || compare.length > 1) return undefined;
-  const { key } = (put ?? range)!;
-  const [guard] = compare;
-  if (!guard) return { key };
-  const isOwn = compareBytes(guard.key, key) === 0 && guard.rangeEnd.length === 0;
-  const isEqual = guard.target === COMPARE_TARGET.mod && guard.result === COMPARE_RESULT.equal;
-  return isOwn && isEqual ? { key, guard: Number(guard.modRevision ?? 0n) } : undefined;
+  const key = compare[0]?.key ?? success[0]?.requestDeleteRange?.key;
+  const isOnly = key?.length && compare.every((one) => namesOnly(one, key));
+  return isOnly ? key : undefined;
+}
+
+function namesOnly(range: { key: Uint8Array; rangeEnd: Uint8Array } | undefined, key: Uint8Array): boolean {
+  return range?.rangeEnd.length === 0 && compareBytes(range.key, key) === 0;
+}
+
+/** Returns whether an operation on {@link onlyKeyOf} must delete or replace this record, which it cannot have written. */
+function replaces(op: RequestOp, record: Uint8Array): boolean {
+  const key = onlyKeyOf(op)!;
+  const { compare = [], success = [op], failure = [] } = op.requestTxn ?? {};
+  const branch = compare.every((one) => holdsFor(one, record)) ? success : failure;
+  if (branch.some(canFail)) return false;
+  const isPut = ({ requestPut: put }: RequestOp): boolean =>
+    put !== undefined && compareBytes(put.key, key) === 0;
+  if (!flatten(op).some(isPut))
+    return branch.some(({ requestDeleteRange }) => namesOnly(requestDeleteRange, key));
+  // A client cannot name the mod revision that its own put will get.
+  const namesRevision = compare.some(
+    ({ target, result }) => target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal,
+  );
+  return namesRevision && branch === success && success.some(isPut) && !failure.flatMap(flatten).some(isPut);
 }

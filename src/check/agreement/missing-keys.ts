@@ -69,7 +69,7 @@ export class MissingKeys {
       if ([...this.#ranges.values()].some((range) => isInRange(put.key, range))) continue;
       const kind = kindOfPut(put, op);
       const name = latin1(put.key);
-      if (isOnlyWrite(put, op)) this.#subject.onAbsentWrite?.({ index, key: name, isAtEnd: false });
+      if (isOnlyWrite(put, op)) this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: false });
       if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX || !isAllowed()) continue;
       this.#suspects.set(name, { index, lease: put.lease, mayHaveExisted: kind === 'create' });
     }

@@ -21,8 +21,8 @@ export interface Subject {
 /** An applied entry whose write the database does not show. */
 export interface AbsentWrite {
   index: number;
-  /** The key as `latin1`. */
+  /** The key as `latin1`. Empty for a revocation. */
   key: string;
-  /** Whether the entry follows that of the newest revision. Otherwise it precedes the last compaction. */
-  isAtEnd: boolean;
+  /** Whether only an alarm or authentication can explain the absence. Otherwise a guard may have failed. */
+  needsRefusal: boolean;
 }

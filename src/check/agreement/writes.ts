@@ -113,7 +113,8 @@ function putsInEveryBranch({ requestPut, requestTxn: txn }: RequestOp): boolean 
   );
 }
 
-function canFail({ requestPut: put, requestRange: range, requestTxn: txn }: RequestOp): boolean {
+/** Returns whether an operation can be rejected for the state of the keys and leases. */
+export function canFail({ requestPut: put, requestRange: range, requestTxn: txn }: RequestOp): boolean {
   if (put) return put.lease !== 0n || put.ignoreValue || put.ignoreLease;
   if (txn) return txn.success.some(canFail) || txn.failure.some(canFail);
   return range !== undefined && range.revision !== 0n;

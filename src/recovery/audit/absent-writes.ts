@@ -2,7 +2,7 @@
  * Judges the writes of the WAL that the source does not show. Such a write has failed, or a stale page has lost it.
  * `verify` reports only those that cannot have failed.
  */
-import { fromLatin1, partitionPoint, showBytes } from '../../bytes/memory/order.ts';
+import { fromLatin1, partitionPoint } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
@@ -13,25 +13,25 @@ import type { AuditCase } from './case.ts';
 import { isCopy } from './databases.ts';
 import type { ProvenSource } from './source.ts';
 
-/** Records a loss for the writes that must have succeeded, and a limit for a last write that may have. */
+/** Records a loss for the writes that must have succeeded, and a limit for one that only a refusal can explain. */
 export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource): Promise<void> {
   const { absentWrites, result, losses, keys, limits, pacer } = audit;
   const lost = new Set<string>();
-  let last: AbsentWrite | undefined;
+  let doubtful: AbsentWrite | undefined;
   for (const [{ wal }, writes] of absentWrites) {
-    const earlier = writes.filter(({ isAtEnd }) => !isAtEnd);
-    for (const { key } of await findNeeded(earlier, wal.around(source.index), source, pacer)) lost.add(key);
-    last ??= writes.find(({ isAtEnd, index }) => isAtEnd && !hasSecondMember(index, audit, source));
+    const guarded = writes.filter(({ needsRefusal }) => !needsRefusal);
+    for (const { key } of await findNeeded(guarded, wal.around(source.index), source, pacer)) lost.add(key);
+    doubtful ??= writes.find(
+      ({ needsRefusal, index }) => needsRefusal && !hasSecondMember(index, audit, source),
+    );
   }
   for (const key of lost) keys.push({ key: fromLatin1(key), doubt: 'not-applied' });
   if (lost.size > 0) {
     const message = `${source.witness!.name} has more revisions than entries, unless it has lost some of ${plural(lost.size, 'key')}`;
     losses.push({ kind: 'compacted-keys', message });
   }
-  if (last && result.revision >= source.revision)
-    limits.push(
-      `nothing shows that etcd refused entry ${last.index}, which writes ${showBytes(fromLatin1(last.key))}`,
-    );
+  if (doubtful && result.revision >= source.revision)
+    limits.push(`nothing shows that etcd refused entry ${doubtful.index}, whose write is absent`);
 }
 
 /** Returns whether another database has applied the entry at `index` too. The audit compares it with the result. */

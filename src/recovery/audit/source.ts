@@ -18,7 +18,7 @@ import { type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
-import { stale } from '../../store/apply/permissions.ts';
+import { stale, denied } from '../../store/apply/permissions.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -316,6 +316,16 @@ async function replayAndCompare(
     audit.guessedIndex = outdated.index;
     return void losses.push({ kind: 'entries', message });
   }
+  // A complete WAL derives the users and roles a second time.
+  const isCovered =
+    source.witness?.isSealed !== false || [...audit.ownWals].some(({ wal }) => isFromStart(wal));
+  const refused = isCovered
+    ? undefined
+    : replayed!.rejected.find(({ reason }) => reason === denied().message);
+  if (refused)
+    audit.limits.push(
+      `only the roles in ${source.witness!.name} show that etcd refused entry ${refused.index}`,
+    );
   return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
 }
 

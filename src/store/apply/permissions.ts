@@ -149,7 +149,8 @@ export class Principal {
 }
 
 const emptyName = (): Error => rejected('etcdserver: user name is empty');
-const denied = (): Error => rejected('etcdserver: permission denied');
+/** Returns the rejection for a missing permission. */
+export const denied = (): Error => rejected('etcdserver: permission denied');
 /**
  * Returns the rejection for an outdated auth revision. The revision is outdated if users or roles changed after the
  * token was issued, or while the request was running.

@@ -89,10 +89,17 @@ function* holdsInSteps(
   let isTrue = true;
   const range = rangeOf(compare.key, compare.rangeEnd);
   const count = yield* keys.walk(range, { revision: held.revision, meter }, (bytes) => {
-    isTrue = isOfValue ? agreesInValue(compare, { bytes }) : agrees(compare, headOf(bytes));
+    isTrue = holdsFor(compare, bytes);
     return isTrue;
   });
   return count > 0 ? isTrue : !isOfValue && agrees(compare, NO_KEY);
+}
+
+/** Returns whether a comparison is true of an encoded `KeyValue`. */
+export function holdsFor(compare: Compare, bytes: Uint8Array): boolean {
+  return compare.target === COMPARE_TARGET.value
+    ? agreesInValue(compare, { bytes })
+    : agrees(compare, headOf(bytes));
 }
 
 /** Returns the fields of a record that comparisons use. */

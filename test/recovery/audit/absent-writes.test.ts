@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
-import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
+import { text } from '../../store/database-builder.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
@@ -53,11 +54,51 @@ describe('for a last write that an alarm may have refused', () => {
     const { verdict, limits } = await plan(await (await member(t)).directory({ firstIndex: 5 }));
     assert.deepEqual(
       [verdict, limits],
-      ['CONSISTENT', ['nothing shows that etcd refused entry 8, which writes "refused"']],
+      ['CONSISTENT', ['nothing shows that etcd refused entry 8, whose write is absent']],
     );
   });
 
   test('claims it if the WAL is complete', async (t) => {
     assert.equal((await plan(await (await member(t)).directory())).verdict, 'COMPLETE');
   });
+});
+
+describe('for a key below the compaction', () => {
+  const key = text('k0');
+  const deletion = [{ requestDeleteRange: remove('k0').deleteRange }];
+  const atRevision = (modRevision: bigint) => [{ key, target: COMPARE_TARGET.mod, modRevision }];
+  const root: Request[] = [
+    { authUserAdd: { name: 'root', options: { noPassword: true } } },
+    { authUserGrantRole: { user: 'root', role: 'root' } },
+    { authEnable: {} },
+  ];
+  const guarded = { compare: atRevision(2n), success: deletion };
+  const cases: Record<string, [txn: Request['txn'], before: Request[], after: Request[], verdict: string]> = {
+    'by its value': [
+      { compare: [{ key, target: COMPARE_TARGET.value, value: text('v0') }], success: deletion },
+      [],
+      [],
+      'PARTIAL',
+    ],
+    'in its second branch': [{ compare: atRevision(9n), failure: deletion }, [], [], 'PARTIAL'],
+    'as root': [guarded, root, [], 'PARTIAL'],
+    'before the roles changed': [guarded, root, [{ authRoleAdd: { name: 'r' } }], 'CONSISTENT'],
+    'only if a false guard holds': [{ compare: atRevision(9n), success: deletion }, [], [], 'COMPLETE'],
+  };
+  for (const [name, [txn, before, after, verdict]] of Object.entries(cases)) {
+    test(`is ${verdict} if it is live although it was deleted ${name}`, async (t) => {
+      const member = await SimulatedMember.start(t);
+      const { users } = member.applier;
+      const signed = (request: Request): Request => ({
+        ...request,
+        header: { id: 1n, ...(users.isEnabled && { username: 'root', authRevision: users.revision }) },
+      });
+      member.apply(...puts(3), ...before);
+      const firstIndex = member.lastIndex + 1;
+      member.misapply(signed({ txn: txn! }));
+      for (const request of [...after, put('a'), put('b'), compact(6), put('c')])
+        member.apply(signed(request));
+      assert.equal((await plan(await member.directory({ firstIndex }))).verdict, verdict);
+    });
+  }
 });
