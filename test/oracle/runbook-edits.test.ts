@@ -206,7 +206,10 @@ for (const version of BUILT_VERSIONS) {
 
             await book.run(blocks[1], hosts.slice(0, 1), { input });
             const compared = readFileSync(join(hosts[0]!.home, 'compare.txt'), 'utf8');
-            assert.match(compared, /contains every acknowledged write: 3 of 3 voters were compared\n$/);
+            assert.match(
+              compared,
+              /^ {2}1 .*\n +its WAL contains every acknowledged write: 3 of 3 voters were compared$/m,
+            );
             await book.run(blocks[2], hosts, { input });
             await replaceMember(hosts, user);
             await assertAgree(

@@ -224,11 +224,15 @@ function findObstacle(
 /** Two restores keep the ids and repeat the indexes, and an application repeats its first writes after each of them. */
 async function findWeakTie(
   [first]: readonly EntryLink[],
-  { witness, rows, index }: ProvenSource,
-  { pacer }: AuditCase,
+  { witness, rows, index, revision }: ProvenSource,
+  { witnesses, pacer }: AuditCase,
 ): Promise<string | undefined> {
   if (!witness || witness.member || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored)
     return undefined;
+  // The database beside the WAL holds the restored records, and is compared with the result.
+  const isWitnessed = ({ member, damage, revision: own }: DatabaseWitness): boolean =>
+    member !== undefined && member === first.owner.member && damage === undefined && own >= revision;
+  if (witnesses.databases.some(isWitnessed)) return undefined;
   const anchors = await findAnchors(rows, first.span.entries({ after: 0, upTo: index }), pacer);
   if (anchors.length >= COMMON_WRITES_MIN) return undefined;
   return `only ${plural(anchors.length, 'write')} of the WAL can show that both are from the same restore`;

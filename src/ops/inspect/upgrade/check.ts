@@ -104,12 +104,14 @@ async function checkOpened(
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
   const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
+  const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
+  const isStopped = lasting.some(({ severity }) => severity === 'fatal');
   const findings = [
     ...damage,
     ...(member instanceof ToolError ? [unreadable(member, situation)] : []),
-    ...judgeOtherFiles(data.starts, whole?.state, situation),
+    ...(isStopped ? [] : judgeOtherFiles(data.starts, whole?.state, situation)),
     ...judgeFiles(read, situation, learnersMax),
-    ...judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes }),
+    ...lasting,
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
     ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount }, ask) : []),
   ];
