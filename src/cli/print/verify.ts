@@ -160,6 +160,7 @@ export function findingJson(finding: Finding): ReportValue {
 }
 
 /** Returns the report as JSON has it. JSON names the alarms in `facts`. */
-export function verifyJson({ alarms: _, receivedIndex: __, ...report }: VerifyReport): object {
-  return { ...report, findings: report.findings.map(findingJson), next: adviceText(report.next) };
+export function verifyJson(report: VerifyReport): object {
+  const { alarms: _alarms, receivedIndex: _receivedIndex, ...shown } = report;
+  return { ...shown, findings: report.findings.map(findingJson), next: adviceText(report.next) };
 }
