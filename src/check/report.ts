@@ -1,7 +1,6 @@
 /** The report of verify: findings by layer, an account of all bytes, and a verdict. */
 import { type Affected, affectedBy, type Finding, type FindingSink, type Severity } from '../errors.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
-import { type AlarmMember } from '../format/proto/rpcpb.ts';
 import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { InputKind } from '../member/paths.ts';
@@ -79,6 +78,13 @@ export interface Facts {
   raftSnapshots?: number;
 }
 
+export interface ReportedAlarm {
+  /** Id in hex, so that the report can be serialized. */
+  memberId: string;
+  /** See `ALARM_TYPE`. */
+  alarm: number;
+}
+
 export interface VerifyReport {
   path: string;
   kind: InputKind | 'unknown';
@@ -97,7 +103,7 @@ export interface VerifyReport {
   /** For a directory: where each etcd version would start, or why it cannot. */
   starts: StartReport[];
   /** The alarms that are active once etcd has started. They include those of the WAL, if it was compared. */
-  alarms: readonly AlarmMember[];
+  alarms: ReportedAlarm[];
   /** Index of the `INDEX.snap.db` that etcd would install in place of the database. */
   receivedIndex?: number | undefined;
   next: Advice;

@@ -1,6 +1,7 @@
 /** Checks whether each etcd version could start from a directory. */
 import { basename } from 'node:path';
 import type { ErrorCode, Severity } from '../errors.ts';
+import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import { isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
@@ -20,7 +21,7 @@ type Found = (code: ErrorCode, severity: Severity, message: string, file?: strin
 
 /** The result of a start. `alarms` is undefined if the start leaves those of the database. */
 export type StartOutcome = Pick<VerifyReport, 'starts' | 'receivedIndex'> & {
-  alarms?: VerifyReport['alarms'] | undefined;
+  alarms?: readonly AlarmMember[] | undefined;
 };
 
 /** Returns the outcome for each version. Reports a finding if the version that wrote the data cannot start. */

@@ -2,7 +2,8 @@
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
 import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
-import { alarmName } from '../format/proto/rpcpb.ts';
+import { formatId } from '../format/ids.ts';
+import { alarmName, type AlarmMember } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { memberAround } from '../member/locate.ts';
@@ -19,8 +20,8 @@ const isCorruptAlarm = ({ code, severity }: Finding): boolean =>
 
 type Judged = Pick<
   VerifyReport,
-  'path' | 'kind' | 'bytes' | 'facts' | 'starts' | 'alarms' | 'receivedIndex' | 'origin'
->;
+  'path' | 'kind' | 'bytes' | 'facts' | 'starts' | 'receivedIndex' | 'origin'
+> & { alarms: readonly AlarmMember[] };
 
 /** Returns the report of a completed check. */
 export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {
@@ -29,6 +30,7 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
   const alarms = [...new Set(rest.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...rest,
+    alarms: rest.alarms.map(({ memberId, alarm }) => ({ memberId: formatId(memberId), alarm })),
     facts: { ...rest.facts, ...(alarms.length > 0 && { alarms }) },
     kind,
     verdict,

@@ -7,6 +7,7 @@ import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
 import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
+import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { LevelCheck } from '../input/level.ts';
 import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
@@ -196,7 +197,7 @@ class Pass {
     return this.#input.memberDir !== undefined && this.#layers.has('log') && isSupported;
   }
 
-  #reportAlarms(alarms: VerifyReport['alarms']): void {
+  #reportAlarms(alarms: readonly AlarmMember[]): void {
     for (const note of alarms.map(alarmNote)) {
       const isDamage = note.code === 'schema.corrupt' && this.#options.isAlarmDamage;
       this.#sink('schema')?.(isDamage ? { ...note, severity: 'lossy' } : note);
@@ -316,7 +317,7 @@ class Pass {
     return this.#findings.kept.some((finding) => finding.layer === 'pages' && damagesTree(finding));
   }
 
-  #report({ trailer }: Database, alarms: VerifyReport['alarms']): VerifyReport {
+  #report({ trailer }: Database, alarms: readonly AlarmMember[]): VerifyReport {
     const kind = this.#input.kind === 'backup' && !trailer ? 'database' : this.#input.kind;
     if (this.#input.memberDir && !this.#hasWalCheck()) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));

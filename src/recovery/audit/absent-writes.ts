@@ -1,5 +1,5 @@
 /**
- * Judges the writes of the WAL that the source does not show. Such a write has failed, or a stale page has lost it.
+ * Checks the writes of the WAL that the source does not show. Each has failed, or a stale page has lost it.
  * `verify` reports only those that cannot have failed.
  */
 import { fromLatin1, partitionPoint } from '../../bytes/memory/order.ts';

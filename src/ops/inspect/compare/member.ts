@@ -118,7 +118,9 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
     voterIds,
     committedVoterIds: hasTail ? await votersAt(committedIndex) : voterIds,
-    corruptIds: alarms.filter(({ alarm }) => alarm === ALARM_TYPE.corrupt).map((alarm) => alarm.memberId),
+    corruptIds: alarms
+      .filter(({ alarm }) => alarm === ALARM_TYPE.corrupt)
+      .map((alarm) => parseId(alarm.memberId)!),
     schemaVersion: stored && facts.storageVersion !== undefined ? schemaVersionOf(stored.schema) : undefined,
     applied,
     last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),

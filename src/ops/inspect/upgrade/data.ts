@@ -2,6 +2,8 @@
 import type { VerifyReport } from '../../../check/report.ts';
 import { verify } from '../../../check/verify.ts';
 import { type ErrorCode, type Finding, ToolError } from '../../../errors.ts';
+import { parseId } from '../../../format/ids.ts';
+import type { AlarmMember } from '../../../format/proto/rpcpb.ts';
 import type { Context } from '../../../input/context.ts';
 import type { UpgradeInput } from './input.ts';
 
@@ -15,7 +17,12 @@ const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 export async function judgeData(
   { input, isRunning, member }: UpgradeInput,
   { signal, progress }: Context,
-): Promise<{ isChecked: boolean; findings: Finding[] } & Partial<Pick<VerifyReport, 'starts' | 'alarms'>>> {
+): Promise<{
+  isChecked: boolean;
+  findings: Finding[];
+  starts?: VerifyReport['starts'];
+  alarms?: AlarmMember[];
+}> {
   if (isRunning) return { isChecked: false, findings: [] };
   const report = await verify(input.memberDir ?? input.database, {
     walDir: input.walDir,
@@ -28,7 +35,8 @@ export async function judgeData(
     ({ severity, layer, code }) =>
       severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'log'),
   );
-  const { verdict, starts, alarms } = report;
+  const { verdict, starts } = report;
+  const alarms = report.alarms.map(({ memberId, alarm }) => ({ memberId: parseId(memberId)!, alarm }));
   if (!first) return { isChecked: verdict !== 'CHANGED WHILE READ', findings: [], starts, alarms };
   const { code, severity, where, message } = first;
   const others = rest.length > 0 ? `, and ${rest.length} more` : '';
