@@ -298,3 +298,20 @@ test('does not bundle a member with v2 keys as its database alone', (t) => {
   const { stderr } = runProgram(['bundle', 'create', dataDir, '-o', join(scratch(t), 'x.db.gz')]);
   assert.match(stderr, /keys of the v2 API/);
 });
+
+test('does not rewrite a backup whose SHA-256 is hidden by other bytes', (t) => {
+  const [path, output] = [join(scratch(t), 'long.db'), join(scratch(t), 'new')];
+  writeFileSync(path, Buffer.concat([readFixture('snap/snap-3.6.db'), Buffer.from('a line of a log')]));
+  const commands = [['verify'], ['defrag', '-o', output], ['convert', '--to', 'level', '-o', output]];
+  assert.deepEqual(exitCodesOf(...commands.map((args) => [...args, path])), [3, 3, 3]);
+});
+
+test('does not migrate a member whose last segment is empty', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'));
+  const dataDir = await member.directory();
+  const segment = join(dataDir, 'member', 'wal', '0000000000000001-0000000000000004.wal');
+  writeFileSync(segment, '');
+  const migrate = ['migrate', '--data-dir', dataDir, '--target-version', '3.7'];
+  assert.deepEqual(exitCodesOf(['verify', dataDir], migrate), [3, 3]);
+});

@@ -22,6 +22,7 @@ import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type MigrationPaths, readMember } from '../../member/reader.ts';
 import { readDatabaseSchema } from '../../member/schema-reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';
+import { readUsableWal } from '../../member/wal-reading.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { checkBucketsExist, openDatabase } from '../../store/database.ts';
@@ -138,6 +139,7 @@ async function migrateMember(job: Job, options: MigrateOptions, context: Context
   const { state, wal } = await readMember(paths, context.log, pacer);
   await assertMemberAgrees(job, { schema: state.schema, wal }, options);
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
+  if (!isForced) await assertWalComplete(paths.walDir, pacer);
   report.steps = plan.steps;
   report.found = plan.found.map(({ message }) => message);
   report.fixes = plan.fix?.changes ?? [];
@@ -155,6 +157,12 @@ async function migrateMember(job: Job, options: MigrateOptions, context: Context
   if (plan.edits.size === 0 && !plan.fix) return;
   await write(plan, job, wal, options, context);
   logDone(plan, options.target, context);
+}
+
+/** Throws if the WAL has lost entries at its end. etcd would start without them, and a fix would hide the loss. */
+async function assertWalComplete(walDir: string, pacer: Pacer): Promise<void> {
+  const { loss } = await readUsableWal(walDir, pacer);
+  if (loss !== undefined) throw new CorruptError('log.tail', loss, { where: { file: walDir } });
 }
 
 /** Throws the damage that a copy of the database would find. */

@@ -1,6 +1,8 @@
 /** A rewrite source that checks a bbolt file while it is copied, so that damage is not carried into the target. */
 import type { Pacer } from '../../../bytes/work/pacer.ts';
+import { checkSize } from '../../../check/database.ts';
 import { HistoryCheck } from '../../../check/history.ts';
+import { throwDamage } from '../../../errors.ts';
 import { checkDigest } from '../../../format/backup/trailer.ts';
 import { assertMetas } from '../../../format/bolt/meta.ts';
 import { assertUnchanged, type Database, startDigest } from '../../../store/database.ts';
@@ -36,5 +38,6 @@ async function copyChecked(
   });
   if (digest) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await digest.result);
   assertUnchanged(database);
+  checkSize(database, throwDamage);
   return copied;
 }
