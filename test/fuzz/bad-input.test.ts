@@ -151,6 +151,7 @@ const INPUTS: readonly BadInput[] = [
     verdict: 'DAMAGED',
     code: 'backup.size',
     thrown: null,
+    thrownBy: { defrag: 'backup.size' },
   },
   {
     name: 'a root beyond the file',
@@ -258,7 +259,7 @@ describe('bad input', () => {
           `${verb}: ${error?.message ?? 'succeeded'}`,
         );
       }
-      assert.equal(existsSync(output), thrown === null);
+      assert.equal(existsSync(output), ends.defrag.error === undefined);
       if (before !== '') assert.equal(fingerprintOf(path), before);
     });
   }
