@@ -197,7 +197,7 @@ export function accountDatabase(
 
 /** Checks the file size against the meta pages and the trailer. */
 export function checkSize(database: Database<Source>, sink: FindingSink): void {
-  const { bolt, source, trailer, contentSize } = database;
+  const { bolt, source, endDamage, contentSize } = database;
   const where = { file: source.name };
   if (contentSize < bolt.sizeBytes) {
     sink({
@@ -208,22 +208,5 @@ export function checkSize(database: Database<Source>, sink: FindingSink): void {
       hint: 'the file is truncated; if it is a copy, fetch it again',
     });
   }
-  const rest = contentSize % bolt.live.pageSize;
-  if (!trailer && contentSize > bolt.sizeBytes && rest > 0) {
-    sink({
-      code: 'backup.size',
-      severity: 'lossy',
-      where: { ...where, offset: contentSize - rest },
-      message: `the file ends ${rest} bytes into a page: it was cut off, or a backup lost a part of its SHA-256 trailer`,
-      hint: 'fetch the file again from its source',
-    });
-  }
-  if (trailer && contentSize > bolt.sizeBytes) {
-    sink({
-      code: 'backup.size',
-      severity: 'lossy',
-      where: { ...where, offset: bolt.sizeBytes },
-      message: `${contentSize - bolt.sizeBytes} bytes lie between the end of the database and its trailer`,
-    });
-  }
+  if (endDamage) sink(endDamage);
 }

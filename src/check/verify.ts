@@ -317,8 +317,11 @@ class Pass {
     return this.#findings.kept.some((finding) => finding.layer === 'pages' && damagesTree(finding));
   }
 
-  #report({ trailer }: Database, alarms: readonly AlarmMember[]): VerifyReport {
-    const kind = this.#input.kind === 'backup' && !trailer ? 'database' : this.#input.kind;
+  #report({ source, contentSize, trailer }: Database, alarms: readonly AlarmMember[]): VerifyReport {
+    const fileKind = trailer ? 'backup' : 'database';
+    const kind = this.#input.memberDir ? this.#input.kind : fileKind;
+    const restSize = trailer ? source.size - contentSize - TRAILER_SIZE : 0;
+    if (restSize > 0) this.#bytes.push({ what: 'after the trailer', bytes: restSize, status: 'skipped' });
     if (this.#input.memberDir && !this.#hasWalCheck()) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));
     if (!this.#layers.has('file') && kind === 'backup') {

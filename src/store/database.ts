@@ -1,12 +1,13 @@
 /** Opens a database or a backup for reading. The file is never written or locked. */
 import { fstatSync } from 'node:fs';
 import { closing } from '../bytes/closing.ts';
-import { FileSource, readAt, type Source } from '../bytes/disk/source.ts';
+import { FileSource, type Source } from '../bytes/disk/source.ts';
 import { startSha256, type PendingDigest } from '../bytes/hash/sha256.ts';
-import { CorruptError, type FindingSink, ToolError } from '../errors.ts';
-import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
+import { CorruptError, type Finding, type FindingSink, ToolError } from '../errors.ts';
+import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { readMetas } from '../format/bolt/meta.ts';
+import { readFileParts } from './file-parts.ts';
 import { BUCKETS } from './schema/buckets.ts';
 
 export interface Database<S extends Source = FileSource> extends Disposable {
@@ -17,6 +18,8 @@ export interface Database<S extends Source = FileSource> extends Disposable {
   contentSize: number;
   /** The SHA-256 stored in the trailer. */
   trailer: Uint8Array | undefined;
+  /** Set if the file ends with neither a whole page nor its trailer. */
+  endDamage: Finding | undefined;
   close(): void;
 }
 
@@ -43,15 +46,14 @@ export function databaseIn<S extends Source>(source: S, path: string, open: () =
       throw emptyFile(path);
     }
     const bolt = open();
-    // A truncated file has lost its trailer, even if its size fits one.
-    const isSealed = hasTrailer(source.size) && source.size >= bolt.sizeBytes;
-    const contentSize = source.size - (isSealed ? TRAILER_SIZE : 0);
+    const { databaseSize, digest, damage } = readFileParts(source, bolt.metas);
     return closing({
       path,
       source,
       bolt,
-      contentSize,
-      trailer: isSealed ? readAt(source, contentSize, TRAILER_SIZE) : undefined,
+      contentSize: databaseSize,
+      trailer: digest,
+      endDamage: damage,
       close: () => source.close(),
     });
   } catch (error) {
@@ -64,6 +66,15 @@ export function databaseIn<S extends Source>(source: S, path: string, open: () =
 export function startDigest(database: Database<Source>): PendingDigest | undefined {
   if (!database.trailer) return undefined;
   return startSha256({ path: database.path, length: database.contentSize });
+}
+
+/** Throws `backup.digest` unless the result of {@link startDigest} matches the trailer. */
+export async function assertDigest(
+  database: Database<Source>,
+  pending: PendingDigest | undefined,
+): Promise<void> {
+  const { source, contentSize, trailer } = database;
+  if (pending) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await pending.result);
 }
 
 /**

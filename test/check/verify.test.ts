@@ -99,10 +99,10 @@ describe('the file layer', () => {
       /does not match/,
     ],
     [
-      'bytes between database and trailer',
-      () => sealed(Buffer.concat([database, Buffer.alloc(512)])),
-      ['file backup.size'],
-      /512 bytes lie between/,
+      'bytes inserted between database and trailer',
+      () => Buffer.concat([database, Buffer.alloc(512), sealed(database).subarray(-32)]),
+      ['file backup.digest'],
+      /does not match/,
     ],
     [
       'a trailer cut in half',

@@ -26,7 +26,7 @@ export function hasTrailer(size: number): boolean {
   return size % ALIGNMENT === TRAILER_SIZE;
 }
 
-/** Splits a file into database and digest. Reads only the digest. */
+/** Splits a file into database and digest by its size alone, as etcdutl does. Reads only the digest. */
 export function readBackup(source: Source): Backup {
   if (!hasTrailer(source.size)) return { databaseSize: source.size };
   const databaseSize = source.size - TRAILER_SIZE;
@@ -71,7 +71,7 @@ export function digestOf(source: Source, size: number): Uint8Array {
 }
 
 /** Throws `backup.digest-missing` or `backup.digest`, with etcdutl's message as `upstream`. */
-export function checkDigest(source: Source, { digest }: Backup, computed: Uint8Array): void {
+export function checkDigest(source: Source, { digest, databaseSize }: Backup, computed: Uint8Array): void {
   const where = { file: source.name };
   if (!digest) {
     throw new ToolError('backup.digest-missing', 'the file does not end with a SHA-256 digest', {
@@ -85,7 +85,7 @@ export function checkDigest(source: Source, { digest }: Backup, computed: Uint8A
     'backup.digest',
     `the backup is damaged: it ends with SHA-256 ${stored}, but its content hashes to ${found}`,
     {
-      where: { ...where, offset: source.size - TRAILER_SIZE },
+      where: { ...where, offset: databaseSize },
       upstream: `expected sha256 [${digest.join(' ')}], got [${computed.join(' ')}]`,
     },
   );

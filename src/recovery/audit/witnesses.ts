@@ -1,12 +1,11 @@
 /** Reads the inputs of a recovery again, and records what each of them shows on its own. Damage is never an error. */
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
-import { FileSource, readAt, type Source } from '../../bytes/disk/source.ts';
+import { FileSource, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { ascending, compareBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
-import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
@@ -16,6 +15,7 @@ import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
 import { endsBeforeCompaction, hasStaleRoot, scanLastPosition } from '../../state/last-position.ts';
+import { readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
@@ -116,14 +116,13 @@ async function examineDatabase(
   const sectors = new BadSectors();
   const source = sectors.wrap(file);
   const metas = orUndefined(() => readMetas(source));
-  const length = metas && metas.live.highWaterMark * metas.live.pageSize;
-  const hasDigest = length !== undefined && hasTrailer(file.size) && file.size > length;
-  using digest = hasDigest ? startSha256({ path: file.name, length: file.size - TRAILER_SIZE }) : undefined;
+  const backup = metas && readFileParts(source, metas);
+  using digest = backup?.digest && startSha256({ path: file.name, length: backup.databaseSize });
   let damage = await findDamage(source, pacer);
   if (sectors.count > 0) damage ??= 'it has unreadable sectors';
   const isTreeIntact = damage === undefined;
-  const isSealed = isTreeIntact && digest !== undefined && (await matches(digest.result, source));
-  const hasCutDigest = length !== undefined && file.size > length && file.size < length + TRAILER_SIZE;
+  const isSealed = isTreeIntact && digest !== undefined && (await matches(digest.result, backup!.digest!));
+  const hasCutDigest = backup?.damage !== undefined && !digest && !member;
   const hasBadDigest = hasCutDigest || (digest !== undefined && !isSealed);
   if (hasBadDigest) damage ??= hasCutDigest ? 'its SHA-256 is cut off' : 'its SHA-256 does not match';
   const hasBothMetas = metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
@@ -171,9 +170,9 @@ export async function findDamage(source: Source, pacer: Pacer): Promise<string |
   }
 }
 
-async function matches(digest: Promise<Uint8Array>, source: Source): Promise<boolean> {
+async function matches(digest: Promise<Uint8Array>, stored: Uint8Array): Promise<boolean> {
   try {
-    return compareBytes(await digest, readAt(source, source.size - TRAILER_SIZE, TRAILER_SIZE)) === 0;
+    return compareBytes(await digest, stored) === 0;
   } catch (error) {
     if (error instanceof ToolError && error.code === 'io.failed') return false;
     throw error;

@@ -1,13 +1,12 @@
 /** A database file or a backup that may be damaged, truncated or on a failing disk. */
 import { fstatSync } from 'node:fs';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
-import { FileSource, readAt, type Source } from '../../bytes/disk/source.ts';
+import { FileSource, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
-import { hasTrailer, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { assertUndamaged } from '../../state/base.ts';
@@ -17,6 +16,7 @@ import {
   type LastPosition,
   scanLastPosition,
 } from '../../state/last-position.ts';
+import { readFileParts } from '../../store/file-parts.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { RecordOrigin } from '../pages/found-record.ts';
@@ -147,12 +147,11 @@ export class InputDatabase {
     return this.damage === undefined;
   }
 
-  async #checkOnce({ live }: Metas, pacer: Pacer): Promise<void> {
+  async #checkOnce(metas: Metas, pacer: Pacer): Promise<void> {
     if (this.isSuspect) this.damage ??= await this.#findPageDamage(pacer);
     if (this.damage) return;
-    const length = this.file.size - TRAILER_SIZE;
-    const hasDigest = hasTrailer(this.file.size) && length >= live.highWaterMark * live.pageSize;
-    using digest = hasDigest ? startSha256({ path: this.name, length }) : undefined;
+    const { databaseSize: length, digest: stored } = readFileParts(this.lenient, metas);
+    using digest = stored && startSha256({ path: this.name, length });
     this.damage = await this.damageOf(this.lenient, pacer);
     if (!digest) this.damage ??= await this.#findStaleEnd(pacer);
     if (this.damage || !digest) return;
@@ -160,7 +159,7 @@ export class InputDatabase {
       if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
       throw error;
     });
-    this.digest = compareBytes(computed, readAt(this.lenient, length, TRAILER_SIZE)) === 0 ? 'good' : 'wrong';
+    this.digest = compareBytes(computed, stored!) === 0 ? 'good' : 'wrong';
     if (this.digest === 'wrong')
       this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
   }

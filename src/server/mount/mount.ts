@@ -10,7 +10,6 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
 import { RefusedError, UsageError, throwDamage } from '../../errors.ts';
-import { checkDigest, readBackup } from '../../format/backup/trailer.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { walOwnerOf } from '../../member/identity.ts';
 import { assertUndamaged, type Base, openBase } from '../../state/base.ts';
@@ -20,7 +19,7 @@ import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { type Database, openDatabase, startDigest } from '../../store/database.ts';
+import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -89,7 +88,7 @@ async function openUndamaged(path: string, pacer: Pacer): Promise<Database> {
   try {
     checkSize(database, throwDamage);
     await assertUndamaged(database.source, pacer);
-    if (digest) checkDigest(database.source, readBackup(database.source), await digest.result);
+    await assertDigest(database, digest);
     return database;
   } catch (error) {
     digest?.cancel();

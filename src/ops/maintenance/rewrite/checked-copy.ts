@@ -3,9 +3,8 @@ import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { checkSize } from '../../../check/database.ts';
 import { HistoryCheck } from '../../../check/history.ts';
 import { throwDamage } from '../../../errors.ts';
-import { checkDigest } from '../../../format/backup/trailer.ts';
 import { assertMetas } from '../../../format/bolt/meta.ts';
-import { assertUnchanged, type Database, startDigest } from '../../../store/database.ts';
+import { assertDigest, assertUnchanged, type Database, startDigest } from '../../../store/database.ts';
 import {
   type CopiedRows,
   copyBolt,
@@ -28,7 +27,7 @@ async function copyChecked(
   writer: RowWriter,
   { edits, history, pacer }: { edits: Edits | undefined; history: PageObserver | undefined; pacer: Pacer },
 ): Promise<CopiedRows> {
-  const { bolt, source, contentSize, trailer } = database;
+  const { bolt, source } = database;
   assertMetas(source, bolt.metas);
   using digest = startDigest(database);
   const copied = await copyBolt(bolt, writer, {
@@ -36,7 +35,7 @@ async function copyChecked(
     pacer,
     observers: new Map([['key', history ?? new HistoryCheck(bolt)]]),
   });
-  if (digest) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await digest.result);
+  await assertDigest(database, digest);
   assertUnchanged(database);
   checkSize(database, throwDamage);
   return copied;

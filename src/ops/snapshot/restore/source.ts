@@ -8,8 +8,9 @@ import { checkSchema } from '../../../check/schema.ts';
 import { CorruptError, type FindingSink, ToolError, UnsupportedError, throwDamage } from '../../../errors.ts';
 import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
-import { assertMetas } from '../../../format/bolt/meta.ts';
+import { assertMetas, readMetas } from '../../../format/bolt/meta.ts';
 import type { Database } from '../../../store/database.ts';
+import { readFileParts } from '../../../store/file-parts.ts';
 import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
 import { readSmallRows, type Row } from '../../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
@@ -41,6 +42,7 @@ export class DigestCheck {
     try {
       assertNotEmpty(this.#source);
       this.#backup = readBackup(this.#source);
+      assertNothingAppended(this.#source);
       if (!this.#backup.digest && !options.isHashCheckSkipped) throw missingDigest(path);
       const isHashed = this.#backup.digest !== undefined && !options.isHashCheckSkipped;
       this.#pending = isHashed ? startSha256({ path, length: this.#backup.databaseSize }) : undefined;
@@ -104,6 +106,20 @@ function assertNotEmpty({ name, size }: Source): void {
     hint: 'the backup was never written: look at the job that made it',
     upstream: `seek ${name}: invalid argument`,
   });
+}
+
+/** Throws if bytes follow the digest, so that the operator removes them instead of skipping the check. */
+function assertNothingAppended(source: Source): void {
+  let metas;
+  try {
+    metas = readMetas(source);
+  } catch (error) {
+    // Opening the database reports this.
+    if (error instanceof ToolError) return;
+    throw error;
+  }
+  const { digest, damage } = readFileParts(source, metas);
+  if (digest && damage) throwDamage(damage);
 }
 
 function missingDigest(path: string): ToolError {

@@ -1,0 +1,58 @@
+/** Finds the end of the database in a file, and the SHA-256 after it, also if the file was cut off or extended. */
+import { readAt, type Source } from '../bytes/disk/source.ts';
+import { plural } from '../bytes/text/humanize.ts';
+import type { Finding } from '../errors.ts';
+import { type Backup, readBackup, TRAILER_SIZE } from '../format/backup/trailer.ts';
+import { PAGE_HEADER } from '../format/bolt/layout.ts';
+import type { Metas } from '../format/bolt/meta.ts';
+
+export interface FileParts extends Backup {
+  /** Set if the file continues after its database, but ends with neither a whole page nor its SHA-256. */
+  damage?: Finding;
+}
+
+/** Splits a backup or a database. Reads at most 64 bytes. */
+export function readFileParts(source: Source, metas: Metas): FileParts {
+  const { size, name: file } = source;
+  const end = metas.live.highWaterMark * metas.pageSize;
+  // A truncated file has lost its digest, even if its size fits one.
+  if (size <= end) return { databaseSize: size };
+
+  const digestEnd = end + TRAILER_SIZE;
+  const digest = size > digestEnd ? findDigestAt(source, end, metas) : undefined;
+  if (digest) {
+    const damage: Finding = {
+      code: 'backup.size',
+      severity: 'lossy',
+      where: { file, offset: digestEnd },
+      message: `the backup has ${plural(size - digestEnd, 'byte')} after its SHA-256`,
+      hint: `use a copy of its first ${digestEnd} bytes`,
+    };
+    return { databaseSize: end, digest, damage };
+  }
+
+  const parts = readBackup(source);
+  const rest = size % metas.pageSize;
+  if (parts.digest || rest === 0) return parts;
+  const damage: Finding = {
+    code: 'backup.size',
+    severity: 'lossy',
+    where: { file, offset: size - rest },
+    message: `the file ends ${rest} bytes into a page: it was cut off, or a backup lost a part of its SHA-256 trailer`,
+    hint: 'fetch the file again from its source',
+  };
+  return { ...parts, damage };
+}
+
+/**
+ * Returns the digest that follows the high-water mark of a backup, at offset `end`. The database of a member continues
+ * there with zeros, or with a page of an unfinished commit.
+ */
+function findDigestAt(source: Source, end: number, { slots }: Metas): Uint8Array | undefined {
+  const [{ meta: first }, { meta: second }] = slots;
+  const isBackup = first && second && first.root === second.root && first.txid === second.txid + 1n;
+  if (!isBackup) return undefined;
+  const bytes = readAt(source, end, TRAILER_SIZE);
+  const isPage = PAGE_HEADER.decode(bytes, 0).id === BigInt(first.highWaterMark);
+  return isPage || bytes.every((byte) => byte === 0) ? undefined : bytes;
+}
