@@ -7,9 +7,9 @@ import { basename, join } from 'node:path';
 import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
-import { kindOfPath } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { isBackup, isMemberPart } from '../member/locate.ts';
+import { findMemberDir, recogniseWal } from '../member/paths.ts';
 import { isLevelFile } from './file-type.ts';
 import { isLocalDirectory } from './operand.ts';
 
@@ -90,13 +90,20 @@ export function holdsData(path: string, depth = SEARCH_DEPTH): boolean {
 /** Returns whether a directory is a data directory, a member directory, a WAL or a LevelDB. */
 function isOneInput(path: string, names: readonly string[]): boolean {
   if (names.some((name) => isLevelFile(name) || parseSegmentName(name))) return true;
-  const parts = names.filter((name) => MEMBER_PARTS.includes(name));
-  if (parts.length === 0) return false;
-  const isOfMember = (name: string): boolean => MEMBER_PARTS.includes(name) || kindOfPath(name) !== 'foreign';
-  const hasMemberFile = (part: string): boolean =>
-    isDirectory(join(path, part)) && listNames(join(path, part)).some(isOfMember);
-  // A member that has lost all its files is still one, but a folder of backups can have a subfolder of such a name.
-  return parts.some(hasMemberFile) || !names.some((name) => isBackup(join(path, name)));
+  return findMemberDir(path) !== undefined;
+}
+
+/** Returns the backups in a directory that holds a WAL, but not the database of a member. */
+export function backupsBesideWal(path: string): string[] {
+  try {
+    if (!isLocalDirectory(path) || recogniseWal(path).database !== undefined) return [];
+    return listNames(path)
+      .map((name) => join(path, name))
+      .filter(isBackup);
+  } catch (error) {
+    if (error instanceof ToolError) return [];
+    throw error;
+  }
 }
 
 /** Returns the number of backups in a directory and the one modified last. Returns undefined if there is none. */

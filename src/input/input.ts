@@ -27,6 +27,8 @@ export interface InputOptions extends SourceOptions {
   limits?: Partial<ArchiveLimits> | undefined;
   /** WAL directory, if it is outside the member directory. */
   walDir?: string | undefined;
+  /** Whether the caller also uses `walDir` with a single file. Otherwise that combination is a usage error. */
+  appliesWalToFile?: boolean;
   /**
    * Whether to skip copying a LevelDB to a bbolt file. Set it if the caller reads the LevelDB directly or does not read
    * it at all. The option is ignored for archives.
@@ -47,6 +49,17 @@ export async function openInput(
   options: InputOptions,
   context: Context,
 ): Promise<OpenedInput> {
+  const input = await openOperand(operand, options, context);
+  try {
+    assertWalDirApplies(input, options);
+    return input;
+  } catch (error) {
+    input[Symbol.dispose]();
+    throw error;
+  }
+}
+
+async function openOperand(operand: string, options: InputOptions, context: Context): Promise<OpenedInput> {
   const source = streamSourceOf(operand, options);
   const archive = source
     ? { path: source.label, inner: '', openStream: () => source.open(operand, context) }
@@ -57,7 +70,6 @@ export async function openInput(
       hint: 'unpack that archive, and pass the WAL directory',
     });
   }
-  if (options.walDir !== undefined && !walArchive) assertWalDirExists(options.walDir, options.walDir);
   if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
   const name = displayNameOf(operand, options);
@@ -71,19 +83,23 @@ export async function openInput(
   const scratch = await (shared?.get(operand) ?? fill());
   const input = new OpenedInput(name, options, scratch.context, scratch);
   if (shared) Object.assign(input, { [Symbol.dispose]() {} });
-  try {
-    if (walArchive) assertWalDirExists(input.walDir!, options.walDir!);
-    return input;
-  } catch (error) {
-    input[Symbol.dispose]();
-    throw error;
-  }
+  return input;
 }
 
-/** A mistyped path is not a member that has lost its WAL. */
-function assertWalDirExists(path: string, name: string): void {
-  if (isThere(path)) return;
-  throw new ToolError('io.not-found', `there is no WAL at ${name}`, { where: { file: name } });
+function assertWalDirApplies(input: OpenedInput, { walDir, appliesWalToFile }: InputOptions): void {
+  if (walDir === undefined) return;
+  // A mistyped path is not a member that has lost its WAL.
+  if (!isThere(input.walDir!))
+    throw new ToolError('io.not-found', `there is no WAL at ${walDir}`, { where: { file: walDir } });
+  const isDatabase = input.isFile || levelDatabaseOf(input.path) === input.path;
+  if (!isDatabase || appliesWalToFile) return;
+  throw new UsageError(
+    'usage.arguments',
+    `--wal-dir needs a data directory, but ${input.name} is ${input.isFile ? 'a file' : 'a database'}`,
+    {
+      hint: 'etcdkit recover applies a WAL to a backup',
+    },
+  );
 }
 
 /**
@@ -187,14 +203,6 @@ export class OpenedInput implements Disposable {
   /** Returns a string that changes with every write to the WAL or the raft snapshots. */
   fingerprint(): string {
     return fingerprintOf(this.files);
-  }
-
-  /** Throws `usage.arguments` if a WAL directory was given with a file, which would be read without it. */
-  assertWalDirApplies(): void {
-    if (this.walDir === undefined || !this.isFile) return;
-    throw new UsageError('usage.arguments', `--wal-dir needs a data directory, but ${this.name} is a file`, {
-      hint: 'etcdkit recover applies a WAL to a backup',
-    });
   }
 
   /** Notifies the operator if the input is a directory, of which the command reads only the database. */

@@ -5,9 +5,9 @@ import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
-import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
+import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
-import { mistakenDirectory } from './locate.ts';
+import { isBackup, mistakenDirectory } from './locate.ts';
 
 /** A `log directory` holds only WAL segments. */
 export type InputKind = 'backup' | 'database' | 'data directory' | 'member directory' | 'log directory';
@@ -81,14 +81,14 @@ export function recognise(path: string, options: RecogniseOptions = {}): InputPa
       ...(stat.isFIFO() ? { hint: 'a pipe can be read only once: write it to a file first' } : {}),
     });
   }
-  const places: Array<[InputKind, string]> = [
-    ['data directory', join(path, 'member')],
-    ['member directory', path],
-  ];
-  for (const [kind, memberDir] of places) {
-    const walDir = options.walDir ?? join(memberDir, 'wal');
-    if (!['snap', 'wal'].some((name) => isThere(join(memberDir, name)))) continue;
-    return { kind, database: options.databaseCopy ?? memberDatabaseOf(memberDir), memberDir, walDir };
+  const memberDir = findMemberDir(path);
+  if (memberDir !== undefined) {
+    return {
+      kind: memberDir === path ? 'member directory' : 'data directory',
+      database: options.databaseCopy ?? memberDatabaseOf(memberDir),
+      memberDir,
+      walDir: options.walDir ?? join(memberDir, WAL_DIRECTORY),
+    };
   }
   const what =
     listNames(path).length === 0
@@ -101,6 +101,23 @@ export function recognise(path: string, options: RecogniseOptions = {}): InputPa
       hint: 'pass the --data-dir of etcd, which contains member/',
     })
   );
+}
+
+/**
+ * Returns the member directory that `directory` is or contains. A member that has lost all its files is still one,
+ * unless there are backups instead: their folder can have a subfolder of the same name.
+ */
+export function findMemberDir(directory: string): string | undefined {
+  const filesIn = (path: string): string[] =>
+    isDirectory(path) ? listNames(path).map((name) => join(path, name)) : [];
+  return [join(directory, MEMBER_DIRECTORY), directory].find((memberDir) => {
+    const parts = [SNAP_DIRECTORY, WAL_DIRECTORY].map((name) => join(memberDir, name)).filter(isThere);
+    if (parts.length === 0) return false;
+    if (isThere(memberDatabaseOf(memberDir))) return true;
+    const files = parts.flatMap(filesIn);
+    if (files.some((file) => kindOfPath(file) !== 'foreign')) return true;
+    return ![...files, ...filesIn(directory)].some(isBackup);
+  });
 }
 
 /** Paths of a member's files. */

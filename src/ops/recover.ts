@@ -7,7 +7,7 @@ import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
-import { type BackupList, listBackups, holdsData } from '../input/backup-list.ts';
+import { type BackupList, backupsBesideWal, holdsData, listBackups } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
@@ -93,7 +93,7 @@ async function openWithFiles(
   { walDir }: RecoverOptions,
   context: Context,
 ): Promise<OpenedInput> {
-  const input = await openDamagedInput(path, { walDir }, context);
+  const input = await openDamagedInput(path, { walDir, appliesWalToFile: true }, context);
   try {
     listMemberFiles(input);
     return input;
@@ -103,10 +103,10 @@ async function openWithFiles(
   }
 }
 
-/** Returns the files in a folder of backups, and any other path as it is. */
+/** Returns the files in a folder of backups. Any other path is an input itself. */
 function backupsIn(path: string): BackupList {
   const list = listBackups(path);
-  return list && list.paths.length > 0 ? list : { paths: [path], skipped: [] };
+  return list && list.paths.length > 0 ? list : { paths: [path, ...backupsBesideWal(path)], skipped: [] };
 }
 
 /** Returns whether the content of an input is the problem, and not its path or the machine. */

@@ -17,7 +17,6 @@ import {
   ToolError,
   throwDamage,
 } from '../errors.ts';
-import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
@@ -26,6 +25,7 @@ import { openInput, type OpenedInput } from '../input/input.ts';
 import { type InputPaths, recognise } from '../member/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import {
+  assertDigest,
   assertHasRoot,
   assertUnchanged,
   checkLostBuckets,
@@ -129,10 +129,8 @@ export class State {
    * value.
    */
   async assertDigest(): Promise<void> {
-    const { source, contentSize: databaseSize, trailer } = this.database;
     checkSize(this.database, throwDamage);
-    const digest = startDigest(this.database);
-    if (digest) checkDigest(source, { databaseSize, digest: trailer! }, await digest.result);
+    await assertDigest(this.database, startDigest(this.database));
   }
 }
 
@@ -156,7 +154,6 @@ export async function readOpenedState<T>(
   { isWalIgnored, ...options }: StateOptions & { isWalIgnored?: boolean },
   read: (state: State) => Promise<T>,
 ): Promise<T> {
-  input.assertWalDirApplies();
   const { damage, context } = input;
   const report = input.withDisplayPaths(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;

@@ -315,3 +315,58 @@ test('does not migrate a member whose last segment is empty', async (t) => {
   const migrate = ['migrate', '--data-dir', dataDir, '--target-version', '3.7'];
   assert.deepEqual(exitCodesOf(['verify', dataDir], migrate), [3, 3]);
 });
+
+test('finds the SHA-256 of a backup that a transfer has padded', (t) => {
+  const backup = Buffer.from(readFixture('snap/snap-3.6.db'));
+  const flipped = Buffer.from(backup);
+  flipped[2 * 4096 - 1]! ^= 1;
+  for (const padding of [1, 480, 512, 4064, 8160]) {
+    const [path, output] = [join(scratch(t), 'padded.db'), join(scratch(t), 'new')];
+    writeFileSync(path, Buffer.concat([backup, Buffer.alloc(padding)]));
+    const commands = [['verify'], ['restore', '--dry-run'], ['defrag', '-o', output], ['recover']];
+    assert.deepEqual(exitCodesOf(...commands.map((args) => [...args, path])), [3, 3, 3, 0], `${padding}`);
+    writeFileSync(path, Buffer.concat([flipped, Buffer.alloc(padding)]));
+    assert.deepEqual(exitCodesOf(['recover', path]), [3], `${padding}`);
+  }
+});
+
+test('accepts the database of a member to which its SHA-256 was appended', (t) => {
+  const content = readFixture('snap/snap-3.6.db').subarray(0, -32);
+  const path = writeBackup(t, Buffer.concat([content, Buffer.alloc(8192)]));
+  assert.deepEqual(
+    exitCodesOf(['verify', path], ['restore', path, '--dry-run'], ['recover', path]),
+    [0, 0, 0],
+  );
+});
+
+test('rejects --wal-dir beside a file in every command that would ignore it', async (t) => {
+  const walDir = join(await (await SimulatedMember.start(t)).directory(), 'member', 'wal');
+  const output = join(scratch(t), 'new');
+  const commands = [
+    ['upgrade', 'check', '--to', '3.6'],
+    ['kv', 'ls'],
+    ['bundle', 'create', '-o', `${output}.tar`],
+    ['convert', '--to', 'level', '-o', output],
+    ['edit', '--compact', '--dry-run'],
+  ].map((args) => [...args, fixture('snap/snap-3.6.db'), '--wal-dir', walDir]);
+  assert.deepEqual(
+    exitCodesOf(...commands),
+    commands.map(() => 2),
+  );
+});
+
+test('does not take backups in a folder named snap for a damaged member', (t) => {
+  const folder = scratch(t);
+  mkdirSync(join(folder, 'snap'));
+  writeFileSync(join(folder, 'snap', 'mon.db'), readFixture('snap/snap-3.6.db'));
+  assert.deepEqual(exitCodesOf(['verify', folder], ['verify', join(folder, 'snap')]), [1, 0]);
+});
+
+test('recovers from the backups that lie beside a WAL', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const folder = scratch(t);
+  renameSync(join(await member.directory(), 'member', 'wal'), join(folder, 'wal'));
+  member.apply(put('a'), put('b'));
+  renameSync(writeBackup(t, await member.commit()), join(folder, 'later.db'));
+  assert.equal(JSON.parse(runProgram(['recover', folder, '-w', 'json']).stdout).revision, 3);
+});

@@ -156,9 +156,7 @@ function clear(scratch: string, { disk, log }: Context): void {
 type Given = Pick<ManifestOptions, 'path' | 'walDir' | 'cuts'>;
 
 function stopped(path: string, walDir: string | undefined, source: string): Given {
-  const { database, memberDir } = recognise(path, { walDir });
-  if (walDir !== undefined && memberDir === undefined)
-    throw new UsageError('usage.arguments', `${source} is a file, but --wal-dir requires a directory`);
+  const { database } = recognise(path, { walDir });
   if (isLockedByOther(database)) throw inUse(source, path === source ? path : 'DIR');
   return { path, walDir };
 }

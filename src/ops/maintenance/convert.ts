@@ -103,10 +103,6 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
 }
 
 function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): InputPaths {
-  if (database === path && walDir !== undefined)
-    throw new UsageError('usage', `${path} is a single database and has no WAL`, {
-      hint: 'give the data directory to convert a member',
-    });
   return {
     isUnpacked,
     engine: engineOf(database),

@@ -134,8 +134,6 @@ async function editOpened(
   const { name: path, files, context } = input;
   const { output, isDryRun = false } = options;
   const isMember = files.memberDir !== undefined;
-  if (!isMember && options.walDir !== undefined)
-    throw new UsageError('usage.arguments', `--wal-dir requires a data directory, but ${path} is not one`);
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
   using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));

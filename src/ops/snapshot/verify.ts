@@ -16,7 +16,9 @@ import {
 } from '../verdict.ts';
 
 export interface VerifySnapshotOptions
-  extends Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>, Omit<InputOptions, 'skipsLevelCopy'> {
+  extends
+    Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>,
+    Omit<InputOptions, 'skipsLevelCopy' | 'appliesWalToFile'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
   /** Compares an undamaged input with a cluster. Errors of the server are thrown. */
@@ -68,7 +70,6 @@ async function check(
   options: VerifySnapshotOptions,
   onFinding: LayerFindingSink,
 ): Promise<VerifyReport> {
-  input.assertWalDirApplies();
   const { name, path, walDir, databaseCopy, level } = input;
   const { signal, progress } = input.context;
   const { layers, isQuick = false } = options;

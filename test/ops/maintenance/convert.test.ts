@@ -179,7 +179,9 @@ describe('writes nothing', () => {
     const output = join(scratch(t), 'out');
     await assert.rejects(convert({ path, output, to: 'level' }, context), { code: 'wal.sequence' });
     const alone = join(path, 'member', 'snap', 'db');
-    await assert.rejects(convert({ path: alone, walDir, output, to: 'level' }, context), { code: 'usage' });
+    await assert.rejects(convert({ path: alone, walDir, output, to: 'level' }, context), {
+      code: 'usage.arguments',
+    });
     await convert({ path, walDir, output, to: 'level' }, context);
     assert.deepEqual(readdirSync(join(output, 'member', 'wal')), readdirSync(walDir));
   });
