@@ -119,7 +119,7 @@ function assertNothingAppended(source: Source): void {
     throw error;
   }
   const { digest, damage } = readFileParts(source, metas);
-  if (digest && damage) throwDamage(damage);
+  if (digest && damage) throw new CorruptError(damage.code, damage.message, damage);
 }
 
 function missingDigest(path: string): ToolError {
