@@ -61,7 +61,7 @@ const FIXED_TRIES: Record<number, number[]> = {
     1169, 2445, 3028, 3970, 4286, 6026, 8209, 9106, 9986, 10031, 10721, 11425, 11817, 12259, 12610, 14250,
     15213, 16104, 16884, 17605, 18922,
   ],
-  574492171: [2901, 5926],
+  574492171: [2901, 4235, 5926],
 };
 
 for (const [seed, numbers] of ONLY_TRY === undefined ? Object.entries(FIXED_TRIES) : []) {

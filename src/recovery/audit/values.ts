@@ -4,7 +4,7 @@ import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts'
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
-import { damageBetween, fitsRecord, flatten } from '../../check/agreement/writes.ts';
+import { canFail, damageBetween, fitsRecord, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
 import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
@@ -112,6 +112,7 @@ async function findAltered(
     const { key, value } = stored(record);
     for (const shape of shapesOf(key, value)) byShape.set(shape, record);
   }
+  const mayRefuse = source.schema.isAuthEnabled || source.schema.alarms.length > 0;
   const altered = new Set<string>();
   /** The keys of puts that keep the value, which they can carry over from before the WAL. */
   const inherited = new Set<string>();
@@ -124,6 +125,8 @@ async function findAltered(
     const name = latin1(put.key);
     renamed.delete(name);
     if (put.ignoreValue) inherited.add(name);
+    // The key of a put that cannot fail has no older record, even before the first anchor.
+    const isCertain = !mayRefuse && write.op.requestPut === put && !canFail(write.op);
     const before = anchors[partitionPoint(anchors, (anchor) => anchor.index < index) - 1]?.revision ?? 0;
     for (const record of shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? [])) {
       if (record.revision <= before) continue;
@@ -134,7 +137,7 @@ async function findAltered(
         isDistinctive &&
         (damageBetween(put.value, value) || hasStalePage(put.value, value));
       if (isDamaged) resembling.add(name);
-      const isInSpan = first < record.revision && record.revision <= last;
+      const isInSpan = (first < record.revision || isCertain) && record.revision <= last;
       const fits =
         isDistinctive && fitsRecord(write, { lease, createRevision, modRevision: record.revision });
       if (name === record.key && (isInSpan || (fits && isDamaged))) altered.add(name);
