@@ -8,6 +8,8 @@ export interface PackedPath {
   path: string;
   /** Path inside the archive, with slashes. Empty to select its only database. */
   inner: string;
+  /** Path of a separate WAL directory inside the archive. */
+  walInner?: string | undefined;
   /** Opens the stream that is read instead of a file. */
   openStream?: () => Promise<AsyncIterable<Uint8Array>>;
 }

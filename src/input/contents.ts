@@ -14,6 +14,16 @@ import { isDatabase, isLevelFile } from './file-type.ts';
 
 type Meaning = 'database' | 'packed' | 'other';
 
+/** The part of an archive that a path names. */
+export interface Selector {
+  /** Path from the root of the archive. An empty string selects everything. */
+  inner: string;
+  /** Whether `inner` is relative to a member that can lie in any directory. */
+  isWithinMember?: boolean;
+  /** A WAL directory that is unpacked as well, but is not a choice. */
+  walInner?: string | undefined;
+}
+
 export class Contents {
   /** Whether a manifest says that the database was bundled without its member. */
   isBareDatabase = false;
@@ -21,19 +31,28 @@ export class Contents {
   readonly #wanted: readonly string[];
   readonly #found = new Map<string, Meaning>();
   readonly #names = new Set<string>();
-  /** For each directory, whether it holds a backup, and the files that may be damaged ones. */
-  readonly #folders = new Map<string, { hasBackup: boolean; unknown: string[] }>();
+  readonly #selector: Selector;
+  /** The directories that hold a backup. */
+  readonly #backupFolders = new Set<string>();
+  /** Files that may be damaged backups. A blank one begins with zeros, or is empty. */
+  readonly #suspects: Array<{ name: string; isBlank: boolean }> = [];
   #databaseCount = 0;
 
-  /** `inner` selects the files or directories whose path ends with it. An empty string selects everything. */
-  constructor(inner: string) {
+  constructor(selector: Selector) {
+    const { inner } = (this.#selector = selector);
     // Compressed entries are unpacked under their name without `.gz`.
     this.#wanted = inner === '' ? [] : [...new Set([inner, nameWithin(inner)])];
   }
 
-  /** Returns whether a file is the requested path, lies below it, or is a nested archive that it leads into. */
+  /** Returns whether a file is a requested path, lies below one, or is a nested archive that one leads into. */
   isWanted(name: string): boolean {
-    return this.#wanted.length === 0 || this.#wantedPart(name) !== '' || this.pathWithin(name) !== '';
+    const isSelected = this.#wanted.length === 0 || this.#wantedPart(name) !== '';
+    return isSelected || this.pathWithin(name) !== '' || this.#isOfSeparateWal(name);
+  }
+
+  #isOfSeparateWal(name: string): boolean {
+    const { walInner } = this.#selector;
+    return walInner !== undefined && name.startsWith(`${walInner}/`) && dataDirAround(name) === undefined;
   }
 
   /** Returns the rest of the requested path if it continues inside the file `name`, or else an empty string. */
@@ -43,17 +62,18 @@ export class Contents {
     return prefix === undefined ? '' : inner.slice(prefix.length);
   }
 
-  /** Returns the prefix of `name` that ends with the requested path, or an empty string. */
+  /** Returns the prefix of `name` that the requested path names, or an empty string. */
   #wantedPart(name: string): string {
     for (const inner of this.#wanted) {
       const at = `/${name}/`.indexOf(`/${inner}/`);
-      if (at >= 0) return name.slice(0, at + inner.length);
+      if (at === 0 || (at > 0 && this.#selector.isWithinMember)) return name.slice(0, at + inner.length);
     }
     return '';
   }
 
   /** Records a file. `head` is its first bytes, as `isDatabase` expects them. */
   add(name: string, head: Uint8Array): void {
+    if (this.#isOfSeparateWal(name)) return;
     this.#names.add(name);
     const isData = isDatabase(head) || kindOfPath(name) === 'segment';
     const directory = (isData ? dataDirAround(name) : undefined) ?? directoryOf(name);
@@ -63,15 +83,20 @@ export class Contents {
     const root = wanted.length > found.length ? wanted : found;
     const meaning =
       directory !== undefined || isDatabase(head) ? 'database' : containerOfStart(head) && 'packed';
-    // A backup that has lost its meta pages is known only by its name, or by an intact one beside it.
-    this.#set(root, meaning || (name.endsWith('.db') ? 'database' : 'other'));
+    // A backup that has lost its meta pages is known only by its name, or by an intact one in the archive.
+    const mayBeBackup = reasonToSkip(basename(name)) === undefined;
+    this.#set(root, meaning || (mayBeBackup && name.endsWith('.db') ? 'database' : 'other'));
     if (root !== name) return;
-    const folder = this.#folders.get(dirname(name)) ?? { hasBackup: false, unknown: [] };
-    this.#folders.set(dirname(name), folder);
-    folder.hasBackup ||= meaning === 'database';
-    const isBinary = head.length === 0 || head.includes(0);
-    if (!meaning && isBinary && reasonToSkip(basename(name)) === undefined) folder.unknown.push(name);
-    if (folder.hasBackup) for (const one of folder.unknown.splice(0)) this.#set(one, 'database');
+    if (meaning === 'database') this.#backupFolders.add(dirname(name));
+    const isBlank = head.every((byte) => byte === 0);
+    if (!meaning && mayBeBackup && (isBlank || head.includes(0))) this.#suspects.push({ name, isBlank });
+    if (this.#backupFolders.size === 0) return;
+    // Only a new backup can change the result for an earlier file.
+    const open = this.#suspects.splice(meaning === 'database' ? 0 : -1);
+    for (const one of open) {
+      if (one.isBlank || this.#backupFolders.has(dirname(one.name))) this.#set(one.name, 'database');
+      else this.#suspects.push(one);
+    }
   }
 
   /** The archives that the choice of one database would leave unread. */
@@ -139,6 +164,11 @@ export class Contents {
   /** Whether any file is named like a certificate or a private key. */
   get hasCertificates(): boolean {
     return [...this.#names].some((name) => /\.(?:crt|key|pem)$/.test(name));
+  }
+
+  /** Whether the requested path has selected no file. */
+  get isEmpty(): boolean {
+    return this.#names.size === 0;
   }
 
   /** Whether the archive has more than one database. */

@@ -75,7 +75,7 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   const name = displayNameOf(operand, options);
   const fill = async (): Promise<Scratch> => {
     const scratch = new (await import('./scratch.ts')).Scratch(name, context);
-    await scratch.fill(archive, options.limits);
+    await scratch.fill(archive && { ...archive, walInner: walArchive?.inner || undefined }, options.limits);
     return scratch;
   };
   const shared = archive && (context.unpacked as Map<string, Promise<Scratch>> | undefined);
@@ -229,10 +229,17 @@ export class OpenedInput implements Disposable {
 
   /** Returns the unpacked location of a path within the archive. Other paths are returned unchanged. */
   #unpacked(path: string): string {
-    const inner = relative(this.name, path);
-    if (inner.split(sep)[0] === '..' || isAbsolute(inner)) return path;
-    // The name of a whole archive stands for its root, and for the member that was found in it.
-    const fromRoot = this.name === this.archivePath ? join(this.#scratch!.root, inner) : undefined;
-    return fromRoot !== undefined && isThere(fromRoot) ? fromRoot : join(this.path, inner);
+    const fromRoot = this.archivePath === undefined ? undefined : pathBelow(this.archivePath, path);
+    const exact = fromRoot === undefined ? undefined : join(this.#scratch!.root, fromRoot);
+    if (exact !== undefined && isThere(exact)) return exact;
+    // The name of the input also stands for the member that was found below it.
+    const inner = pathBelow(this.name, path);
+    return inner === undefined ? path : join(this.path, inner);
   }
+}
+
+/** Returns `path` relative to `directory`, or undefined if it lies outside of it. */
+function pathBelow(directory: string, path: string): string | undefined {
+  const inner = relative(directory, path);
+  return inner.split(sep)[0] === '..' || isAbsolute(inner) ? undefined : inner;
 }

@@ -20,6 +20,8 @@ interface UnpackedParts {
   sizes: ReadonlyMap<string, number>;
   /** Whether the archive was read without an error. */
   isWhole: boolean;
+  /** Whether the selected database lies below `directory`. */
+  isAroundInput: boolean;
 }
 
 /**
@@ -31,7 +33,7 @@ export async function checkBundle(
   sink: FindingSink,
   signal: AbortSignal | undefined,
 ): Promise<Manifest | undefined> {
-  const manifest = readManifest(join(parts.directory, MANIFEST_NAME), sink);
+  const manifest = readManifest(parts, sink);
   if (!manifest) return undefined;
   await checkParts(manifest, parts, sink, signal);
   // A bundle omits old files, which may have held the only evidence of this damage.
@@ -47,14 +49,14 @@ export async function checkBundle(
 }
 
 /**
- * Returns the manifest at `path`. Reports an invalid one, and notes that of another program. Throws
+ * Returns the manifest of the parts. Reports an invalid one, and notes that of another program. Throws
  * `io.` errors, and `UnsupportedError` for a newer format.
  */
-function readManifest(path: string, sink: FindingSink): Manifest | undefined {
-  using source = openFile(path);
+function readManifest({ directory, isAroundInput }: UnpackedParts, sink: FindingSink): Manifest | undefined {
+  using source = openFile(join(directory, MANIFEST_NAME));
   // An oversized manifest is cut off one byte after the limit, so it remains invalid.
   const bytes = readAt(source, 0, Math.min(source.size, MANIFEST_SIZE_MAX + 1));
-  if (isForeign(bytes)) {
+  if (isForeign(bytes, isAroundInput)) {
     const message = `${MANIFEST_NAME} is not that of a bundle, so the files were not compared with it`;
     return void sink({ code: 'bundle.manifest', severity: 'note', where: { file: MANIFEST_NAME }, message });
   }
@@ -67,16 +69,19 @@ function readManifest(path: string, sink: FindingSink): Manifest | undefined {
   }
 }
 
-/** Fields by which our manifest is known. Damage leaves most of them, and another program has at most one by chance. */
-const OWN_FIELDS = ['"madeWith"', '"madeAt"', '"takenAt"', '"sizeBytes"'];
+/** Fields that every manifest has. Damage leaves most of them, and another program has a few by chance. */
+const OWN_FIELDS = ['format', 'kind', 'takenAt', 'madeWith', 'damage', 'parts', 'sizeBytes', 'sha256'];
 
-/** Returns whether the bytes are the `manifest.json` of another program: text like JSON, without our fields. */
-function isForeign(bytes: Uint8Array): boolean {
+/**
+ * Returns whether the bytes are the `manifest.json` of another program. One that is not JSON may be a destroyed
+ * manifest, and counts as such if it lies above the input.
+ */
+function isForeign(bytes: Uint8Array, isAroundInput: boolean): boolean {
   const text = new TextDecoder().decode(bytes);
-  const isJsonLike = /^\s*[[{]/.test(text) && /[\]}]/.test(text) && !text.includes('\0');
-  return (
-    isJsonLike && !text.includes('"madeWith"') && OWN_FIELDS.filter((name) => text.includes(name)).length < 2
-  );
+  const missing = OWN_FIELDS.filter((name) => !text.includes(`"${name}"`));
+  if (missing.length <= 2) return false;
+  const isJsonLike = /^\s*[[{]/.test(text) && /[\]}]\s*$/.test(text) && !text.includes('\0');
+  return isJsonLike ? !/"madeWith": "etcdkit /.test(text) : !isAroundInput && !text.includes('"madeWith"');
 }
 
 async function checkParts(

@@ -2,8 +2,9 @@
  * Unpacks the requested part of an archive into a directory that the caller owns. Damage is reported, and the readable
  * bytes are kept. If the archive has several databases, unpacking stops and the error lists them.
  */
-import { mkdirSync, statSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path/posix';
+import { listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import {
@@ -19,7 +20,7 @@ import {
 import { ChunkReader } from '../format/archive/chunk-reader.ts';
 import { containerOfStart } from '../format/archive/container.ts';
 import { type ArchiveLimits, readParts, type ReadPartsOptions } from '../format/archive/reader.ts';
-import { kindOfPath } from '../format/datadir.ts';
+import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { emptyFile } from '../store/database.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
@@ -60,8 +61,28 @@ interface UnpackedFiles {
  * archive has several matching databases.
  */
 export async function unpack(packed: PackedFile, context: Context): Promise<UnpackedFiles> {
+  const contents = new Contents(packed);
+  try {
+    return await unpackSelection(packed, contents, context);
+  } catch (error) {
+    if (!(error instanceof ToolError) || !contents.isEmpty || !isPathOfMember(packed.inner)) throw error;
+    for (const name of listNames(packed.directory)) rmSync(join(packed.directory, name), { recursive: true });
+    // Reports name the files of the member in an archive as `ARCHIVE/member/…`, wherever that member lies.
+    return await unpackSelection(packed, new Contents({ ...packed, isWithinMember: true }), context);
+  }
+}
+
+function isPathOfMember(inner: string): boolean {
+  const [first = ''] = inner.split('/');
+  return [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY].includes(first) || kindOfPath(first) === 'segment';
+}
+
+async function unpackSelection(
+  packed: PackedFile,
+  contents: Contents,
+  context: Context,
+): Promise<UnpackedFiles> {
   const { path, inner, directory, limits, openStream } = packed;
-  const contents = new Contents(inner);
   const writtenAt = openStream ? new Date() : statSync(path).mtime;
   const writer = new PartWriter(directory, { contents, writtenAt }, context);
   const damage: Finding[] = [];
@@ -191,6 +212,7 @@ async function checkSelection(
       isWanted: (name: string) => contents.isWanted(prefix + name),
       sizes: new Map(below.map(([name, size]) => [name.slice(prefix.length), size])),
       isWhole,
+      isAroundInput: isAround(prefix),
     };
     return checkBundle(parts, sink, signal);
   };
@@ -224,7 +246,7 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
     );
   }
   const what = inner === '' ? path : `${path}/${inner}`;
-  if (count === 0 && inner !== '') throw nothingAt(packed);
+  if (contents.isEmpty && inner !== '') throw nothingAt(packed);
   if (count === 0) throw new ToolError('kind.unknown', `${path} holds no file`, { where });
   if (hasCertificates) {
     throw new ToolError('kind.unknown', `${what} holds certificates or keys, but no etcd database`, {
@@ -239,5 +261,6 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
 
 function nothingAt({ path, inner, address }: PackedFile): ToolError {
   const what = inner === '' ? address : `${address}/${inner}`;
-  return new ToolError('io.not-found', `there is nothing at ${what}`, { where: { file: path } });
+  const hint = 'give the whole path within the archive';
+  return new ToolError('io.not-found', `there is nothing at ${what}`, { where: { file: path }, hint });
 }

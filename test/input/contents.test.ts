@@ -8,8 +8,8 @@ const TEXT = Buffer.from('anything');
 const SEGMENT = '0000000000000000-0000000000000000.wal';
 
 /** Returns the candidates among files. Names that end in `.db` are databases. */
-function choicesOf(names: readonly string[], inner = ''): string[] {
-  const contents = new Contents(inner);
+function choicesOf(names: readonly string[], inner = '', isWithinMember = false): string[] {
+  const contents = new Contents({ inner, isWithinMember });
   for (const name of names)
     if (contents.isWanted(name)) contents.add(name, name.endsWith('.db') ? DATABASE : TEXT);
   return contents.choices;
@@ -41,14 +41,15 @@ test('selects the only database, or the only file', () => {
   assert.deepEqual(choicesOf(['one', 'two']), []);
 });
 
-test('selects one of several databases by a path suffix', () => {
+test('selects one of several databases by its path', () => {
   const names = ['x/a.db', 'x/b.db', ...below('d/member')];
   assert.deepEqual(choicesOf(names), ['x/a.db', 'x/b.db', 'd']);
   assert.deepEqual(choicesOf(names, 'x/b.db'), ['x/b.db']);
-  assert.deepEqual(choicesOf(names, 'b.db.gz'), ['x/b.db']);
+  assert.deepEqual(choicesOf(names, 'x/b.db.gz'), ['x/b.db']);
+  assert.deepEqual(choicesOf(names, 'b.db'), []);
   assert.deepEqual(choicesOf(names, 'd'), ['d']);
   assert.deepEqual(choicesOf(names, 'd/member'), ['d/member']);
-  assert.deepEqual(choicesOf(names, `wal/${SEGMENT}`), [`d/member/wal/${SEGMENT}`]);
+  assert.deepEqual(choicesOf(names, `wal/${SEGMENT}`, true), [`d/member/wal/${SEGMENT}`]);
   assert.deepEqual(choicesOf(names, 'c.db'), []);
-  assert.deepEqual(choicesOf(names, 'member/wal'), ['d/member/wal']);
+  assert.deepEqual(choicesOf(names, 'member/wal', true), ['d/member/wal']);
 });

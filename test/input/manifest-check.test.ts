@@ -131,6 +131,7 @@ test('notes the manifest.json of another program, and reports one that is not JS
     ['{"files":[]}', 'GOOD with notes'],
     ['{"file":1}\n{"file":2}\n', 'GOOD with notes'],
     ['{"takenAt":"today"}', 'GOOD with notes'],
+    ['{"format":2,"kind":"etcd","takenAt":"today","madeWith":"cron","sha256":"00"}', 'GOOD with notes'],
     ['{\n"file":1\n}\n{\n"file":2\n}\n', 'GOOD with notes'],
     ['{"format', 'DAMAGED'],
   ] as const) {
