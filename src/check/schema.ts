@@ -2,12 +2,14 @@
 import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
 import type { ErrorCode, Finding, FindingSink, Severity, Where } from '../errors.ts';
+import { BoltFile } from '../format/bolt/file.ts';
 import { role, user } from '../format/proto/authpb.ts';
 import { alarmName, ALARM_TYPE, type AlarmMember } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
+import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import {
   type BucketName,
   BUCKETS,
@@ -131,7 +133,8 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
   if (!has('consistent_index')) {
     // A new database can lack the index: its first commit only creates the buckets, and etcd 3.4 and earlier store the
     // index only when keys or users change.
-    const isNew = walk.history?.recordCount === 0 && (state.authRevision ?? 1) === 1;
+    const isEmpty = lastRecordRevision(new BoltFile(walk.bolt.source, { report() {} })) === 0;
+    const isNew = isEmpty && (state.authRevision ?? 1) === 1;
     const message = isNew ? 'no entry was applied yet' : 'a server would apply its whole WAL again';
     report('schema.meta', isNew ? 'note' : 'lossy', `consistent_index is missing: ${message}`, 'meta');
   }

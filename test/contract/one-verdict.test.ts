@@ -5,9 +5,11 @@ import { createHash } from 'node:crypto';
 import { linkSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { readAt } from '../../src/bytes/disk/source.ts';
 import { role } from '../../src/format/proto/authpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
+import { emptyDatabase } from '../../src/store/empty-database.ts';
 import { runProgram } from '../cli/program.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
@@ -369,4 +371,69 @@ test('recovers from the backups that lie beside a WAL', async (t) => {
   member.apply(put('a'), put('b'));
   renameSync(writeBackup(t, await member.commit()), join(folder, 'later.db'));
   assert.equal(JSON.parse(runProgram(['recover', folder, '-w', 'json']).stdout).revision, 3);
+});
+
+/** Returns a tar archive of files, by path. */
+function archiveWith(t: TestContext, files: Record<string, Uint8Array | string>): string {
+  const folder = scratch(t);
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), content);
+  }
+  return packed(t, folder);
+}
+
+test('counts a blank file in any folder of an archive as a backup, unless it is hidden', (t) => {
+  const backup = readFixture('snap/snap-3.6.db');
+  const others = [
+    { 'tue/snapshot': '' },
+    { 'a/b/snapshot': Buffer.alloc(8192) },
+    { 'mon/._snapshot.db': '\0\x05\x16\x07' },
+    { 'app/manifest.json': '' },
+    { 'bin/tool': '\x7fELF\0' },
+  ];
+  const commands = others.map((other) => ['verify', archiveWith(t, { 'mon/snapshot': backup, ...other })]);
+  assert.deepEqual(exitCodesOf(...commands), [1, 1, 0, 0, 0]);
+});
+
+test('selects in an archive only the file with the given path', (t) => {
+  const backup = readFixture('snap/snap-3.6.db');
+  const both = archiveWith(t, { 'x.db': backup.subarray(0, 9000), 'old/x.db': backup });
+  const onlyOld = archiveWith(t, { 'old/x.db': backup });
+  const paths = [`${both}/x.db`, `${both}/old/x.db`, `${onlyOld}/x.db`];
+  assert.deepEqual(exitCodesOf(...paths.map((path) => ['verify', path])), [3, 0, 1]);
+});
+
+test('reads a separate WAL from the archive of its member', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.append(put('a'));
+  const folder = scratch(t);
+  renameSync(await member.directory(), join(folder, 'etcd'));
+  renameSync(join(folder, 'etcd', 'member', 'wal'), join(folder, 'log'));
+  const archive = packed(t, folder);
+  for (const input of [archive, `${archive}/etcd`]) {
+    const commands = [
+      ['verify', input, '--wal-dir'],
+      ['kv', 'get', input, 'a', '--wal-dir'],
+      ['recover', input, '--wal-dir'],
+      ['restore', input, '--dry-run', '--source-wal-dir'],
+    ];
+    assert.deepEqual(exitCodesOf(...commands.map((args) => [...args, `${archive}/log`])), [0, 0, 0, 0]);
+  }
+  assert.deepEqual(exitCodesOf(['verify', `${archive}/none`, '--wal-dir', `${archive}/log`]), [1]);
+});
+
+test('finds a file of a member by the path that a report prints', async (t) => {
+  const [folder, bundle] = [scratch(t), join(scratch(t), 'bundle.tar')];
+  runProgram(['bundle', 'create', await (await SimulatedMember.start(t)).directory(), '-o', bundle]);
+  mkdirSync(join(folder, 'etcd'));
+  execFileSync('tar', ['-xf', bundle, '-C', join(folder, 'etcd')]);
+  assert.deepEqual(exitCodesOf(['verify', `${packed(t, folder)}/member/snap/db`]), [0]);
+});
+
+test('restores a database that has applied no entry, and invents no version for it', (t) => {
+  const { source } = emptyDatabase('empty', '3.4');
+  const [path, output] = [writeBackup(t, readAt(source, 0, source.size)), join(scratch(t), 'new')];
+  assert.deepEqual(exitCodesOf(['verify', path], ['restore', path, '--data-dir', output]), [0, 0]);
+  assert.doesNotMatch(runProgram(['bundle', 'create', path, '-o', `${output}.tar`]).stdout, /etcd 3\.4/);
 });

@@ -93,11 +93,13 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const isKnown = report.layers.some(({ layer, status }) => layer === 'schema' && status === 'checked');
   // Omit the schema unless it was fully read. Otherwise unreadable fields would be recorded as absent.
   const schema = isKnown ? state : undefined;
+  const hasVersion =
+    schema && report.facts.storageVersion !== undefined && !unsupportedVersionOf(schema, undefined);
   const { revision } = report.facts;
   const { metadata } = log?.reader ?? {};
   const manifest = {
     kind: kindOf(input, cuts !== undefined),
-    storageVersion: schema && !unsupportedVersionOf(schema, undefined) ? schemaVersionOf(schema) : undefined,
+    storageVersion: hasVersion ? schemaVersionOf(schema) : undefined,
     clusterVersion: schema?.clusterVersion,
     clusterId: metadata?.clusterId,
     memberId: metadata?.nodeId,

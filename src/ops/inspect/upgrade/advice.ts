@@ -4,9 +4,11 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { restoreCommand } from '../../../check/advice.ts';
 import type { InputPaths } from '../../../member/paths.ts';
 import type { ObstacleKind } from '../../../member/upgrade.ts';
-import { TRAITS, type Version } from '../../../store/versions.ts';
+import { TRAITS, type Version, VERSIONS } from '../../../store/versions.ts';
 import { rebuildSteps } from '../../cluster-rebuild.ts';
 import { pathBetween } from './order.ts';
+
+const FIRST_WITHOUT_V2 = VERSIONS.find((version) => !TRAITS[version].usesV2Store)!;
 
 export interface Situation {
   /** Input path, for use in suggested commands. */
@@ -28,8 +30,8 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   if (kind === 'start') return `etcdkit snapshot verify ${pathArgument(path)}`;
   const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
-  // A fix for 3.6 corrects the member rows for later versions too.
-  const versions: Version[] = kind === 'membership' ? [to, '3.6'] : [to];
+  // That fix corrects the member rows for later versions too.
+  const versions: Version[] = kind === 'membership' ? [to, FIRST_WITHOUT_V2] : [to];
   const fixed = versions.find((version) => situation.canFix(version));
   if (isMigratable && fixed === undefined) ways.push(rebuildSteps(to));
   else if (isMigratable)
@@ -55,7 +57,7 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
       return 'while the cluster runs: etcdctl downgrade cancel';
     case 'v2-request':
     case 'non-utf8-entry':
-      return `start etcd ${TRAITS[from].usesV2Store ? '3.6' : from} with --snapshot-count=1, write a key, then start it as before`;
+      return `start etcd ${TRAITS[from].usesV2Store ? FIRST_WITHOUT_V2 : from} with --snapshot-count=1, write a key, then start it as before`;
     case 'v2-content':
       return 'save what is needed with an etcdctl of 3.5 and delete it, then start etcd 3.5 with --snapshot-count=1 and write a key';
     case 'learners':
