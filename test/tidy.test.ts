@@ -342,7 +342,7 @@ test('every generator in a test uses the seed of the run', () => {
 
 /** Code that reads the text of an error, a finding or a report. */
 const READS_TEXT =
-  /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:includes|startsWith|endsWith|match|search|indexOf)\(|\.(?:test|exec)\((?:\w+\??\.)?(?:message|hint|reason|code)\)|\b(?:message|hint) [!=]== ['"`][^'"`]|\bcode\??\.startsWith\(/;
+  /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:includes|startsWith|endsWith|match|search|indexOf|replace|replaceAll|split)\(|\.(?:test|exec)\((?:\w+\??\.)?(?:message|hint|reason|code)\)|\b(?:message|hint) [!=]== ['"`][^'"`]|\bcode\??\.startsWith\(/;
 
 /** Files that read texts which are not ours, or that only avoid printing a location twice. */
 const TEXT_READERS: Record<string, string> = {
@@ -353,6 +353,8 @@ const TEXT_READERS: Record<string, string> = {
   'server/tls/tls-layer.ts': "Node's error codes",
   'server/transport/': "Node's error codes and texts",
   'format/archive/zip-parts.ts': "yauzl's error texts",
+  'ops/maintenance/edit/changes.ts': "etcd's error texts",
+  'input/scratch-directory.ts': 'a temporary path',
   'cli/exit.ts': 'repeated location',
   'cli/print/verify.ts': 'repeated location',
   'cli/serve/log.ts': 'repeated location',

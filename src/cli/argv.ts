@@ -212,7 +212,12 @@ function addBoolean(name: string, given: string | undefined, parts: Parts): void
   else {
     const go = `strconv.ParseBool: parsing ${JSON.stringify(given)}: invalid syntax`;
     parts.problems.push(
-      invalidValue(name, given, { native: 'is neither true nor false', go }, parts.known.get(name)?.short),
+      invalidValue(
+        flagText(name),
+        given,
+        { native: 'is neither true nor false', go },
+        parts.known.get(name)?.short,
+      ),
     );
   }
 }

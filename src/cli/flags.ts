@@ -67,8 +67,15 @@ export function flagText(name: string): string {
   return `--${name}`;
 }
 
-/** Validates and converts the values of `flags`, and fills in defaults. Throws `usage` for an invalid value. */
-export function flagValues<F extends Flags>(flags: F, given: readonly GivenFlag[]): FlagValues<F> {
+/**
+ * Validates and converts the values of `flags`, and fills in defaults. Throws `usage` for an invalid value. `labelOf`
+ * names the source of a value in that error.
+ */
+export function flagValues<F extends Flags>(
+  flags: F,
+  given: readonly GivenFlag[],
+  labelOf = flagText,
+): FlagValues<F> {
   const values: Record<string, unknown> = {};
   for (const [name, flag] of Object.entries(flags)) {
     const texts = given.filter((one) => one.name === name).map(({ value }) => value);
@@ -77,7 +84,7 @@ export function flagValues<F extends Flags>(flags: F, given: readonly GivenFlag[
     const last = texts.at(-1);
     if (flag.kind === 'boolean') values[name] = last === 'true';
     else if (flag.kind === 'list') values[name] = readList(texts, flag);
-    else values[name] = last === undefined ? undefined : readValue(name, flag, last);
+    else values[name] = last === undefined ? undefined : readValue(labelOf(name), flag, last);
   }
   return values as FlagValues<F>;
 }
@@ -86,18 +93,15 @@ function readList(texts: readonly string[], { isVerbatim }: Flag): readonly stri
   return isVerbatim ? texts : texts.flatMap((text) => (text === '' ? [] : text.split(',')));
 }
 
-function readValue(name: string, flag: Flag, text: string): string | number {
+function readValue(label: string, flag: Flag, text: string): string | number {
   switch (flag.kind) {
     case 'integer':
-      return readInteger(name, text, flag.min);
+      return readInteger(label, text, flag.min);
     case 'duration':
-      return readDuration(name, text);
+      return readDuration(label, text);
     case 'choice':
       if (!flag.words.includes(text)) {
-        throw new UsageError(
-          'usage',
-          `${flagText(name)} takes ${flag.words.join(', ')}, not ${JSON.stringify(text)}`,
-        );
+        throw new UsageError('usage', `${label} takes ${flag.words.join(', ')}, not ${JSON.stringify(text)}`);
       }
       return text;
     default:
@@ -107,13 +111,13 @@ function readValue(name: string, flag: Flag, text: string): string | number {
 
 /** Returns the error for an invalid flag value. The error carries both our message and the message of Go's pflag. */
 export function invalidValue(
-  name: string,
+  label: string,
   text: string,
   reason: { native: string; go: string },
   short?: string,
 ): UsageError {
-  const pflagName = short ? `-${short}, ${flagText(name)}` : flagText(name);
-  return new UsageError('usage', `${flagText(name)}: ${JSON.stringify(text)} ${reason.native}`, {
+  const pflagName = short ? `-${short}, ${label}` : label;
+  return new UsageError('usage', `${label}: ${JSON.stringify(text)} ${reason.native}`, {
     upstream: `invalid argument ${JSON.stringify(text)} for ${JSON.stringify(pflagName)} flag: ${reason.go}`,
   });
 }
@@ -121,29 +125,29 @@ export function invalidValue(
 const GO_INTEGER = /^[+-]?(?:0x[0-9a-f]+|0b[01]+|0o?[0-7]+|[1-9]\d*|0)$/i;
 const INT64_MAX = 2n ** 63n - 1n;
 
-function readInteger(name: string, text: string, min: number | undefined): number {
+function readInteger(label: string, text: string, min: number | undefined): number {
   const go = (why: string): string => `strconv.ParseInt: parsing ${JSON.stringify(text)}: ${why}`;
   if (!GO_INTEGER.test(text)) {
-    throw invalidValue(name, text, { native: 'is not a whole number', go: go('invalid syntax') });
+    throw invalidValue(label, text, { native: 'is not a whole number', go: go('invalid syntax') });
   }
   const sign = text.startsWith('-') ? -1n : 1n;
   const digits = text.replace(/^[+-]/, '').replace(/^0(?=[0-7])/, '0o');
   const value = sign * BigInt(digits);
   if (value > INT64_MAX || value < -INT64_MAX - 1n) {
-    throw invalidValue(name, text, { native: 'does not fit into 64 bits', go: go('value out of range') });
+    throw invalidValue(label, text, { native: 'does not fit into 64 bits', go: go('value out of range') });
   }
   if (!Number.isSafeInteger(Number(value))) {
-    throw invalidValue(name, text, { native: 'is beyond any real file', go: go('value out of range') });
+    throw invalidValue(label, text, { native: 'is beyond any real file', go: go('value out of range') });
   }
   if (min !== undefined && value < min) {
-    throw invalidValue(name, text, { native: `is less than ${min}`, go: go('value out of range') });
+    throw invalidValue(label, text, { native: `is less than ${min}`, go: go('value out of range') });
   }
   return Number(value);
 }
 
-function readDuration(name: string, text: string): number {
+function readDuration(label: string, text: string): number {
   const value = parseDuration(text);
   if (typeof value === 'number' && value >= 0) return value;
   const go = typeof value === 'number' ? `time: invalid duration ${JSON.stringify(text)}` : value.problem;
-  throw invalidValue(name, text, { native: 'is not a duration such as 10s, 1m30s or 500ms', go });
+  throw invalidValue(label, text, { native: 'is not a duration such as 10s, 1m30s or 500ms', go });
 }

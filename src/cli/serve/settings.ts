@@ -85,12 +85,7 @@ export class Settings {
 
 function convert(name: ServeFlag, setting: Setting | undefined): unknown {
   const given = setting === undefined ? [] : [{ name, value: setting.text }];
-  try {
-    return flagValues({ [name]: SERVE_FLAGS[name] }, given)[name];
-  } catch (error) {
-    if (!(error instanceof UsageError) || setting === undefined) throw error;
-    throw new UsageError('usage', error.message.replace(flagText(name), setting.origin), { cause: error });
-  }
+  return flagValues({ [name]: SERVE_FLAGS[name] }, given, () => setting?.origin ?? flagText(name))[name];
 }
 
 /** Returns the settings and the messages to log about them. */

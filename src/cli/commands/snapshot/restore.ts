@@ -219,7 +219,10 @@ function readAmount(text: string): number | 'auto' {
   if (text === 'auto') return text;
   const name = 'bump-revision';
   const words = (native: string, why: string): UsageError =>
-    invalidValue(name, text, { native, go: `strconv.ParseUint: parsing ${JSON.stringify(text)}: ${why}` });
+    invalidValue(flagText(name), text, {
+      native,
+      go: `strconv.ParseUint: parsing ${JSON.stringify(text)}: ${why}`,
+    });
   if (!/^\d+$/.test(text)) throw words('is neither a whole number nor auto', 'invalid syntax');
   const amount = Number(text);
   if (!Number.isSafeInteger(amount))
