@@ -77,7 +77,7 @@ export function lostRevisions(records: readonly FoundRecord[], after: number, up
  * Returns the revisions in `(after, upTo]` whose last changes may be missing: a branch names a further record, or the
  * revision ends with a leaf whose successor is missing.
  */
-function partialRevisions(set: RecordSet, after: number, upTo: number): RevisionRange[] {
+export function partialRevisions(set: RecordSet, after: number, upTo: number): RevisionRange[] {
   const { records } = set;
   const unfinished = new Set(set.continuations.flatMap(({ main, sub }) => (set.find(main, sub) ? [] : main)));
   const partial: RevisionRange[] = [];

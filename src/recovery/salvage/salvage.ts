@@ -30,7 +30,13 @@ import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
-import { lostRevisions, repairHistory, type Repaired, unknownRevisions } from './repair-history.ts';
+import {
+  lostRevisions,
+  partialRevisions,
+  repairHistory,
+  type Repaired,
+  unknownRevisions,
+} from './repair-history.ts';
 import { assembleSmallBuckets, replaceLostLeases, liftLaterRestrictions } from './small-buckets.ts';
 
 export interface SalvageJob {
@@ -312,7 +318,11 @@ async function fillFromWal(
     ...allAnchors.filter((anchor) => anchor.index <= index && end.every((last) => canFollow(anchor, last))),
     ...end,
   ];
-  const [hole] = lostRevisions(set.records, compactRevision, anchors[0]?.revision ?? 0);
+  const firstAnchored = anchors[0]?.revision ?? 0;
+  const [hole] = [
+    ...lostRevisions(set.records, compactRevision, firstAnchored),
+    ...partialRevisions(set, compactRevision, firstAnchored),
+  ].sort((a, b) => a.first - b.first);
   if (hole)
     anchors.unshift(...anchorBefore(anchors[0]!, hole.first - 1, wal.entriesIn(0, anchors[0]!.index)));
   const unknown = unknownRevisions(set, compactRevision, []);
