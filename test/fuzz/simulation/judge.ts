@@ -219,9 +219,16 @@ function mustSucceed({ inputs, options }: Recovery): boolean {
   const directory = newest.find(({ kind }) => kind === 'directory');
   const commit = Math.max(...newest.map((input) => input.commit ?? input.last.index));
   if (commit < last.index && !options.keepsTail) return false;
+  const isCommonWrite = (entry: TrueEntry): boolean =>
+    lineage.has(entry) &&
+    entry.parent?.history === last.history &&
+    entry.state.revision > entry.parent.state.revision;
   return inputs.every((input) => {
     if (input.kind === 'edited' || input.lossyState || input.last.history !== last.history) return false;
-    const isOverwritten = directory === undefined ? input.last.term < last.term : input.last.index <= commit;
+    // Without a WAL of the newest input, only a common write tells an overwritten tail from another cluster's writes.
+    const isOverwritten = directory
+      ? input.last.index <= commit
+      : input.last.term < last.term && ancestorsOf(input.last).some(isCommonWrite);
     const isOldBackup =
       directory !== undefined && input.kind === 'backup' && !hasDamage(input.files[0]!, 'flipped', 'stale');
     return (lineage.has(input.last) || isOverwritten) && (isIntact(input) || isOldBackup);
