@@ -84,6 +84,17 @@ test('diff reads its first side at the point', async () => {
   assert.equal((await run('diff', `${BACKUP}@312`, BACKUP, '--until', '312')).exitCode, 2);
 });
 
+test('a point that later writes could move is COMPLETE only with a proven end', async (t) => {
+  const verdictOf = async (input: string, until: string): Promise<string> => {
+    const output = join(scratch(t), 'rescued.db');
+    const { stdout } = await run('recover', input, '--until', until, '-o', output, '-w', 'json');
+    return (JSON.parse(stdout) as { verdict: string }).verdict;
+  };
+  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'CONSISTENT');
+  assert.equal(await verdictOf(DATA_DIR, '2027-01-01T00:00Z'), 'COMPLETE');
+  assert.equal(await verdictOf(DATA_DIR, BEFORE_DELETE), 'COMPLETE');
+});
+
 test('recover and restore write the state before a namespace was deleted', async (t) => {
   const keysOf = async (...argv: string[]): Promise<string> =>
     (await run('kv', 'get', ...argv, '/registry/', '--prefix', '--keys-only')).stdout;

@@ -173,7 +173,7 @@ function findV2Keys({
 
 /** Records a loss unless the result is at the point that `until` names. */
 async function auditGoal(until: Until, audit: AuditCase, setting: Setting): Promise<void> {
-  const { claim, result, losses, pacer } = audit;
+  const { claim, result, losses, limits, pacer } = audit;
   const missed = (message: string): void => void losses.push({ kind: 'later-writes', message });
   if ('index' in until && until.index === result.index) return;
   const searched = 'revision' in until ? undefined : claim.searched;
@@ -201,6 +201,7 @@ async function auditGoal(until: Until, audit: AuditCase, setting: Setting): Prom
     missed(`the point may be later, because the history has holes${reason ? `: ${reason.message}` : ''}`);
   else if (point.revision < whole.source.compactRevision)
     missed('the point may be earlier, because a compaction has removed the history before it');
+  else if (whole.limits.length > 0) limits.push(`the point may be later, because ${whole.limits[0]}`);
 }
 
 function isRolledBack(source: ProvenSource, { claim: { until }, result }: AuditCase): boolean {
