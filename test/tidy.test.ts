@@ -342,7 +342,7 @@ test('every generator in a test uses the seed of the run', () => {
 
 /** Code that reads the text of an error, a finding or a report. */
 const READS_TEXT =
-  /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:includes|startsWith|endsWith|match|search|indexOf|replace|replaceAll|split)\(|\.(?:test|exec)\((?:\w+\??\.)?(?:message|hint|reason|code)\)|\b(?:message|hint) [!=]== ['"`][^'"`]|\bcode\??\.startsWith\(/;
+  /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:includes|startsWith|endsWith|match|search|indexOf)\(|\.(?:test|exec)\((?:\w+\??\.)?(?:message|hint|reason|code)\)|\b(?:message|hint) [!=]== ['"`][^'"`]|\bcode\??\.startsWith\(/;
 
 /** Files that read texts which are not ours, or that only avoid printing a location twice. */
 const TEXT_READERS: Record<string, string> = {
@@ -353,25 +353,38 @@ const TEXT_READERS: Record<string, string> = {
   'server/tls/tls-layer.ts': "Node's error codes",
   'server/transport/': "Node's error codes and texts",
   'format/archive/zip-parts.ts': "yauzl's error texts",
-  'ops/maintenance/edit/changes.ts': "etcd's error texts",
-  'input/scratch-directory.ts': 'a temporary path',
   'cli/exit.ts': 'repeated location',
   'cli/print/verify.ts': 'repeated location',
   'cli/serve/log.ts': 'repeated location',
 };
 
+/** Code that rewrites or splits a finished text. */
+const REWRITES_TEXT = /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:replace|replaceAll|split)\(/;
+
+/** Files that rewrite only a part which is not our wording. */
+const TEXT_REWRITERS: Record<string, string> = {
+  'cli/exit.ts': 'line breaks',
+  'input/scratch-directory.ts': 'a temporary path',
+  'ops/maintenance/edit/changes.ts': "the prefix of etcd's errors",
+};
+
+/** Returns the source lines that match, except in the paths that begin with a key of `exempt`. */
+function linesMatching(pattern: RegExp, exempt: Record<string, string>): string[] {
+  const checked = SOURCES.filter(({ path }) => !Object.keys(exempt).some((start) => path.startsWith(start)));
+  return checked.flatMap(({ path, text }) =>
+    text
+      .split('\n')
+      .filter((line) => pattern.test(line))
+      .map((line) => `${path}: ${line.trim()}`),
+  );
+}
+
 test('no code decides on the text of a message or a hint, or on the prefix of a code', () => {
-  const checked = SOURCES.filter(
-    ({ path }) => !Object.keys(TEXT_READERS).some((start) => path.startsWith(start)),
-  );
-  assertNone(
-    checked.flatMap(({ path, text }) =>
-      text
-        .split('\n')
-        .filter((line) => READS_TEXT.test(line))
-        .map((line) => `${path}: ${line.trim()}`),
-    ),
-  );
+  assertNone(linesMatching(READS_TEXT, TEXT_READERS));
+});
+
+test('no code rewrites a finished message or hint', () => {
+  assertNone(linesMatching(REWRITES_TEXT, TEXT_REWRITERS));
 });
 
 test('docs/architecture.md is short, and every path in it exists', () => {
