@@ -7,6 +7,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
+import { scanLastPosition } from '../../state/last-position.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import type { AuditCase } from './case.ts';
@@ -30,8 +31,14 @@ export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource):
     const message = `${source.witness!.name} has more revisions than entries, unless it has lost some of ${plural(lost.size, 'key')}`;
     losses.push({ kind: 'compacted-keys', message });
   }
-  if (doubtful && result.revision >= source.revision)
-    limits.push(`nothing shows that etcd refused entry ${doubtful.index}, whose write is absent`);
+  if (!doubtful || result.revision < source.revision) return;
+  // Free pages can hold later revisions of an unfinished commit, but the WAL then leads to them too.
+  const { name, source: file, metas } = source.witness!;
+  const { revision } = await scanLastPosition({ source: file, pageSize: metas!.pageSize, pacer });
+  if (revision > result.revision && !audit.claim.until) {
+    const message = `${name} lacks the write of entry ${doubtful.index}, and its free pages reach revision ${revision}`;
+    losses.push({ kind: 'entries', message });
+  } else limits.push(`nothing shows that etcd refused entry ${doubtful.index}, whose write is absent`);
 }
 
 /** Returns whether another database has applied the entry at `index` too. The audit compares it with the result. */

@@ -22,6 +22,7 @@ import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction } from './case.ts';
 import {
+  EMPTY_NAME,
   emptyState,
   isFromStart,
   type EntryLink,
@@ -34,25 +35,33 @@ const NOTHING = new Uint8Array();
 
 /** Records a loss if another derivation differs from the result. */
 export async function auditSecondSource(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { witnesses, result, ownWals } = audit;
+  const { witnesses, result, ownWals, absentWrites } = audit;
   const wals = [...ownWals].map(({ wal }) => wal);
   if (wals.some(isFromStart)) {
     const empty = emptyState(dataVersionOf(result.schema, wals[0]));
-    const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys: true });
+    // Only a replay with the keys shows whether etcd has refused an absent write.
+    const skipsKeys = ![...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal);
+    const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys });
+    if (derived && !skipsKeys) {
+      absentWrites.clear();
+      return await compareDerived(derived, EMPTY_NAME, audit);
+    }
     // The right to revoke a lease depends on its keys, which this replay lacks.
     const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
       return reportAccess('the WAL', audit);
   }
-  // Each member has applied the entries on its own.
-  const peer = witnesses.databases.find(
-    ({ name, member, damage, index }) =>
-      name !== source.witness?.name &&
-      member?.wal &&
-      ownWals.has(member.wal) &&
-      !damage &&
-      index < result.index,
-  );
+  // Each member has applied the entries on its own. The oldest database repeats the most of them.
+  const peer = witnesses.databases
+    .toSorted((a, b) => a.index - b.index)
+    .find(
+      ({ name, member, damage, index }) =>
+        name !== source.witness?.name &&
+        member?.wal &&
+        ownWals.has(member.wal) &&
+        !damage &&
+        index < result.index,
+    );
   const peerState = peer && placeState(new BoltView(peer.source), peer.name);
   if (peerState && !(await findContradiction(peerState, peer.member!.wal!, audit.pacer))) {
     const derived = await deriveFrom(peerState, audit, { after: peer.index });

@@ -47,7 +47,7 @@ export interface EntryLink extends EntryRange {
 
 /** Number of common writes that tie a backup to the WAL of a restored member. */
 const COMMON_WRITES_MIN = 16;
-const EMPTY_NAME = 'an empty database';
+export const EMPTY_NAME = 'an empty database';
 const COMPARED_BUCKETS = ['key', 'members', ...ACCESS_BUCKETS] as const;
 
 /** Returns the source if the result follows from it. Otherwise records a loss. */

@@ -63,6 +63,32 @@ describe('for a last write that an alarm may have refused', () => {
   });
 });
 
+describe('for a lost last write, before an alarm was cleared', () => {
+  async function member(
+    t: TestContext,
+    { isInFreePage }: { isInFreePage: boolean },
+  ): Promise<SimulatedMember> {
+    const started = await SimulatedMember.start(t);
+    started.apply(...puts(40), remove('k0'), put('lost'));
+    if (isInFreePage) await started.commit();
+    started.backend.delete('key', encodeRevision(started.revision, 0));
+    started.apply(alarm(ALARM_ACTION.activate), alarm(ALARM_ACTION.deactivate));
+    return started;
+  }
+
+  test('is PARTIAL if a free page has its revision', async (t) => {
+    const directory = await (await member(t, { isInFreePage: true })).directory({ firstIndex: 5 });
+    const { verdict, losses } = await plan(directory);
+    assert.equal(verdict, 'PARTIAL');
+    assert.match(losses.map(({ message }) => message).join(), /its free pages reach revision 43/);
+  });
+
+  test('is CONSISTENT if nothing shows that it succeeded', async (t) => {
+    const directory = await (await member(t, { isInFreePage: false })).directory({ firstIndex: 5 });
+    assert.equal((await plan(directory)).verdict, 'CONSISTENT');
+  });
+});
+
 describe('for a key below the compaction', () => {
   const key = text('k0');
   const deletion = [{ requestDeleteRange: remove('k0').deleteRange }];
