@@ -68,13 +68,15 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
   );
   const behind = intact.filter(({ wal }) => !reachedIds.includes(wal.reader.metadata?.nodeId));
+  // A WAL that nothing ties to the result may be of a later restore.
+  const tied = ends.filter((one) => !isProven || audit.ownWals.has(one));
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
   else if (limits.length === 0 && isMajority(behind, result.schema))
     limits.push('some directories are old copies, because most voters lack a committed entry');
-  else if (!isMajority(ends, result.schema) || !isMajority(ends, withPromotedLearners(result.schema)))
+  else if (!isMajority(tied, result.schema) || !isMajority(tied, withPromotedLearners(result.schema)))
     limits.push(
-      `the inputs hold the end of the WAL for ${countVoters(ends, result.schema)} of ${plural(voterCount, 'voter')}`,
+      `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`,
     );
   else if (
     wals.some(({ wal }) =>
