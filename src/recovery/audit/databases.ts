@@ -8,7 +8,7 @@ import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import type { Loss } from '../../state/losses.ts';
+import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { endsInBump, lastWritesOf, leadsTo, shareMember, requestIn } from '../../state/shared-history.ts';
 import { type BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -43,7 +43,8 @@ const FOREIGN_RECORDS_MIN = 3;
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */
 export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
   let confirmedRevision = 0;
-  for (const database of audit.witnesses.databases) {
+  const { databases } = audit.witnesses;
+  for (const database of databases) {
     const { origin, damage } = database;
     const isSource = isSourceOf(database, audit, source);
     // A derived backup is no evidence for its sources, but an exact one can contradict the result.
@@ -54,12 +55,13 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
       isSource && damage === undefined
         ? undefined
         : placeDatabase(database, audit, { isSource, isProven: source !== undefined });
-    if (source && !isSource && damage !== undefined) loss ??= await findForeignRecords(database, audit);
+    // A salvage may have mixed the records of any two files.
+    const mayBeForeign = source ? !isSource && damage !== undefined : databases.length > 1;
+    if (mayBeForeign) loss ??= await findForeignRecords(database, audit);
     if (loss) {
       audit.losses.push(loss);
       // In one history, a later entry does not have a lower revision.
-      const isReordered =
-        source !== undefined && damage === undefined && database.revision < audit.result.revision;
+      const isReordered = (!source || damage === undefined) && database.revision < audit.result.revision;
       audit.rivals.set(database, loss.kind === 'later-writes' && !isReordered ? 'later' : 'foreign');
     } else if (
       isCompared &&
@@ -82,7 +84,7 @@ function isSourceOf(
 }
 
 /**
- * Returns a loss if the readable records of a damaged database differ from the result in more than damage explains: they
+ * Returns a loss if the readable records of a database differ from the result in more than damage explains: they
  * have other keys at the same revisions, or most of them have other values.
  */
 async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
@@ -95,7 +97,7 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
   });
   const isExplained =
     renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
-  const message = `${name} is damaged, but its readable records are of another history`;
+  const message = `the readable records of ${name} are of another history`;
   return isExplained ? undefined : { kind: 'history', message };
 }
 
@@ -105,6 +107,10 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
   // A salvage, or a damaged source, is no better than any other file.
   const isDoubtful = source ? source.witness?.damage !== undefined : witnesses.databases.length > 1;
   const isMixed = !source && [...rivals.values()].includes('foreign');
+  // Records of the other history can have displaced those that only a WAL holds.
+  for (const { wal } of isMixed ? witnesses.wals : [])
+    for (const key of distinct(namedKeys(wal.entries({ after: 0, upTo: result.index }), 'conflict')))
+      keys.push(key);
   let live: MvccStore | undefined;
   for (const database of witnesses.databases) {
     const relation = rivals.get(database);
@@ -132,7 +138,7 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
 
 /**
  * Returns whether an older database may be of a later history. No WAL leads through it to the result, and it is damaged, or
- * is more revisions than entries behind the result.
+ * its numbers do not fit: it is more revisions than entries behind the result, or only one of them looks restored.
  */
 function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase): boolean {
   const { source, metas, revision, index, schema, damage } = database;
@@ -142,7 +148,10 @@ function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase
     ...databases.map((one) => one.index),
     ...wals.map(({ wal }) => wal.lastIndex),
   );
-  const fits = damage === undefined && result.revision - revision <= lastIndex - index;
+  const fits =
+    damage === undefined &&
+    result.revision - revision <= lastIndex - index &&
+    looksRestored(database) === looksRestored({ revision: result.revision, index: lastIndex });
   if (fits || databases.every((other) => other.revision <= revision)) return false;
   const lastWrites = metas ? lastWritesOf(new BoltView(source), revision) : [];
   return !wals.some(
