@@ -62,6 +62,7 @@ const FIXED_TRIES: Record<number, number[]> = {
     15213, 16104, 16884, 17605, 18922,
   ],
   574492171: [2099, 2901, 4235, 5926, 10709],
+  1793044464: [5529, 8648, 9348, 14355, 15594, 1_000_037, 1_000_518, 1_001_127, 1_001_723],
 };
 
 for (const [seed, numbers] of ONLY_TRY === undefined ? Object.entries(FIXED_TRIES) : []) {

@@ -8,6 +8,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { latin1 } from '../../../src/bytes/memory/order.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
+import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
+import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
+import { changesAccess } from '../../../src/member/cluster-log.ts';
 import { BUCKETS } from '../../../src/store/schema/buckets.ts';
 import {
   damagedBytes,
@@ -157,7 +160,10 @@ interface ChangedRecord {
   file: SimulatedFile;
 }
 
-/** Returns whether an undamaged database has the live record, or a WAL has the write of its lost or changed value. */
+/**
+ * Returns whether an undamaged database has the live record, or a WAL has the write of its lost or changed value. A lost
+ * write contradicts its entry only if the inputs show that etcd did not refuse it.
+ */
 function hasSecondCopy({ was, is, file }: ChangedRecord, inputs: readonly Input[]): boolean {
   if (was === undefined) return false;
   const record = keyValue.decode(Buffer.from(was, 'latin1'));
@@ -169,16 +175,32 @@ function hasSecondCopy({ was, is, file }: ChangedRecord, inputs: readonly Input[
   const isInValue = is === undefined || frameOf(is) === frameOf(was);
   const isWrite = ({ state, parent }: TrueEntry): boolean =>
     state.keys.get(key) === live && parent?.state.keys.get(key) !== live;
+  const lineage = ancestorsOf(file.entry);
+  const mayBeRefused =
+    is === undefined &&
+    lineage.slice(0, lineage.findIndex(isWrite)).some(changesRights) &&
+    !inputs.some((input) => hasCompleteWal(input, lineage));
   return inputs.some(
     ({ kind, files }) =>
       kind !== 'result' &&
       kind !== 'edited' &&
       files.some((other) => {
         if (isDamaged(other) || other.kind === 'snapshot') return false;
-        if (other.records) return isInValue && survivingEntries(other).some(isWrite);
+        if (other.records) return isInValue && !mayBeRefused && survivingEntries(other).some(isWrite);
         return other.entry?.history === file.entry!.history && other.entry.state.keys.get(key) === live;
       }),
   );
+}
+
+/** Returns whether an entry asks to change the alarms or the permissions. The database shows only their last state. */
+function changesRights({ type, data }: TrueEntry): boolean {
+  return type === ENTRY_TYPE.normal && changesAccess(internalRaftRequest.decode(data));
+}
+
+/** Returns whether the WAL holds all of `lineage`, which begins with the empty store. */
+function hasCompleteWal(input: Input, lineage: readonly TrueEntry[]): boolean {
+  const entries = new Set(segmentsOf(input).flatMap(survivingEntries));
+  return lineage.every((entry) => entries.has(entry) && entry.history === lineage[0]!.history);
 }
 
 /**

@@ -69,6 +69,10 @@ export function damagedBytes(file: SimulatedFile): Buffer | undefined {
   return content;
 }
 
+/** Returns whether a database or a segment has any byte left. */
+export const holdsData = ({ files }: Input): boolean =>
+  files.some((file) => file.kind !== 'snapshot' && damagedBytes(file)?.some((byte) => byte !== 0));
+
 export function writeInput(path: string, { kind, files }: Input): void {
   if (kind === 'directory')
     for (const name of ['snap', 'wal']) mkdirSync(join(path, 'member', name), { recursive: true });

@@ -6,7 +6,7 @@ import type { Random } from '../../support/mutate.ts';
 import { hasSilentDamage, looksLikeAncestor, reachOf } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { addDamage, drawStale, type TryOptions } from './draw.ts';
-import { type Input, isIntact, PAGE_SIZE } from './files.ts';
+import { holdsData, type Input, isIntact, PAGE_SIZE } from './files.ts';
 import { type Fault, matchesOf, uncommittedIn } from './judge.ts';
 import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
 import { isSameState, newestOf, type TrueEntry, viewOf } from './state.ts';
@@ -83,8 +83,8 @@ const oneMoreInput: Property = async (more, attempt) => {
   }
   if (more.error instanceof RefusedError && !isAlone) return undefined;
   // A restore that no input knows can have brought back an old record, which does not make it right here.
-  const truth =
-    newestOf(inputs.flatMap((input) => reachOf(input, moment.committed) ?? [])) ?? moment.acknowledged;
+  const reaches = inputs.filter(holdsData).flatMap((input) => reachOf(input, moment.committed) ?? []);
+  const truth = newestOf(reaches) ?? moment.acknowledged;
   const later = [...moment.committed].filter(
     ({ serial, history }) => serial > truth.serial && inputs.some(({ last }) => last.history === history),
   );
