@@ -1,5 +1,5 @@
 /** Decides whether findings and reports amount to damage. The outcome determines the exit code. */
-import { type Finding, UnsupportedError } from '../errors.ts';
+import { type Finding, isInaccessible, ToolError, UnsupportedError } from '../errors.ts';
 import type { VerifyReport } from './report.ts';
 
 /** Result of a check. `failed` means that the data could not be checked. */
@@ -23,4 +23,12 @@ export function assertKnownVersion({ verdict, findings }: VerifyReport): void {
   const cause = findings.find((finding) => countsAsDamage(finding) && finding.code === 'schema.unsupported');
   if (verdict === 'UNCHECKED' && cause)
     throw new UnsupportedError(cause.code, cause.message, { where: cause.where });
+}
+
+/** Throws the cause if the input was not checked because one of its files could not be read. */
+export function assertAccessible({ verdict, findings }: VerifyReport): void {
+  const cause = findings.find((finding) => countsAsDamage(finding) && isInaccessible(finding));
+  if (verdict !== 'UNCHECKED' || !cause) return;
+  const { code, message, ...details } = cause;
+  throw new ToolError(code, message, details);
 }

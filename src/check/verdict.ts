@@ -1,7 +1,9 @@
 /**
  * Builds the final report of a check, including the next step for the operator and the reports for unreadable inputs.
  */
+import { basename } from 'node:path';
 import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
+import { DATABASE_NAME } from '../format/datadir.ts';
 import { formatId } from '../format/ids.ts';
 import { alarmName, type AlarmMember } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
@@ -103,7 +105,8 @@ export function unreadable(
   const findings = new Findings();
   const cause = findingOf(error, 'fatal');
   // Every member has a database, so a directory without one is damaged.
-  if (isDirectoryKind(kind) && error.code === 'io.not-found') cause.affects = 'file';
+  const isDatabase = basename(error.where?.file ?? '') === DATABASE_NAME;
+  if (isDirectoryKind(kind) && error.code === 'io.not-found' && isDatabase) cause.affects = 'file';
   const isDeclined = error instanceof UnsupportedError || error instanceof RefusedError;
   if (isDeclined && !leavesUnchecked(cause)) cause.affects = 'format';
   // An archive whose entries were all skipped is intact.

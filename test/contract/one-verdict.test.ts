@@ -437,3 +437,18 @@ test('restores a database that has applied no entry, and invents no version for 
   assert.deepEqual(exitCodesOf(['verify', path], ['restore', path, '--data-dir', output]), [0, 0]);
   assert.doesNotMatch(runProgram(['bundle', 'create', path, '-o', `${output}.tar`]).stdout, /etcd 3\.4/);
 });
+
+test('does not judge a member whose last segment cannot be opened', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const [dataDir, other] = [await member.directory(), await member.directory()];
+  symlinkSync('unmounted', join(dataDir, 'member', 'wal', '0000000000000001-0000000000000040.wal'));
+  assert.deepEqual(
+    exitCodesOf(
+      ['verify', dataDir],
+      ['wal', 'verify', dataDir],
+      ['upgrade', 'check', dataDir, '--to', '3.6'],
+      ['compare', dataDir, other],
+    ),
+    [1, 1, 1, 1],
+  );
+});

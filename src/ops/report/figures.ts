@@ -1,7 +1,8 @@
 /** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
 import type { WalkFollower } from '../../check/database.ts';
+import { assertAccessible } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
-import { type ErrorCode, isInaccessible, ToolError } from '../../errors.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, sharingInputs, type OpenedInput } from '../../input/input.ts';
 import type { PageMap } from '../inspect/db/map-cells.ts';
@@ -55,20 +56,13 @@ export async function gatherFigures(path: string, options: FigureOptions, outer:
   const { other, walDir, depth = 2, registryPrefix = '/registry' } = options;
   const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
   const figures = await inspect(path, { grouping, walDir }, context);
-  assertAccessible(figures.verified);
+  if (figures.verified.totalBytes === 0) assertAccessible(figures.verified);
   if (other === undefined) return figures;
   const verified = await verifySnapshot(other, {}, context);
-  assertAccessible(verified);
+  if (verified.totalBytes === 0) assertAccessible(verified);
   const by = typeof figures.space === 'object' && figures.space.objects ? 'kind' : 'prefix';
   const diff = await attempt(compare({ path, other, walDir, grouping: { ...grouping, by } }, context));
   return { ...figures, other: { verified, diff } };
-}
-
-function assertAccessible(report: VerifyReport): void {
-  const cause = report.findings.at(-1);
-  if (report.verdict !== 'UNCHECKED' || report.totalBytes > 0 || !isInaccessible(cause!)) return;
-  const { code, message, ...details } = cause!;
-  throw new ToolError(code, message, details);
 }
 
 interface Inspection {

@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { listNames } from '../../../bytes/disk/directory.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { assertKnownVersion } from '../../../check/outcome.ts';
+import { assertAccessible, assertKnownVersion } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
-import { CorruptError, type Finding, isInaccessible, ToolError } from '../../../errors.ts';
+import { CorruptError, type Finding } from '../../../errors.ts';
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import { parseId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
@@ -79,8 +79,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const { kind, verdict, damageCount, findings, facts, totalBytes, alarms } = report;
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });
-  const isPartMissing = damage?.code === 'io.not-found' && files.memberDir !== undefined;
-  if (damage && isInaccessible(damage) && !isPartMissing) throw errorOf(damage);
+  assertAccessible(report);
   assertKnownVersion(report);
 
   const isRead = totalBytes > 0;
@@ -176,9 +175,6 @@ function lastPositionOf(
 
 /** Opens the database of a member; the caller closes it. */
 export type OpenMember = (member: ComparedMember) => Database;
-
-const errorOf = ({ code, message, where, hint }: Finding): ToolError =>
-  new ToolError(code, message, { where, ...(hint ? { hint } : {}) });
 
 interface Stored {
   schema: SchemaState;

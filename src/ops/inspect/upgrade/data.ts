@@ -1,4 +1,5 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
+import { assertAccessible } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { verify } from '../../../check/verify.ts';
 import { type ErrorCode, type Finding, ToolError } from '../../../errors.ts';
@@ -12,7 +13,7 @@ const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 
 /**
  * Verifies the data and summarizes any damage in a single finding. A running member is not verified, because its files
- * keep changing.
+ * keep changing. Throws if a file cannot be read.
  */
 export async function judgeData(
   { input, isRunning, member }: UpgradeInput,
@@ -30,6 +31,7 @@ export async function judgeData(
     signal,
     progress: progress?.('checking the data'),
   });
+  assertAccessible(report);
   const isWalReported = member instanceof ToolError;
   const [first, ...rest] = report.findings.filter(
     ({ severity, layer, code }) =>

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { CorruptError, type Finding, type FindingSink, ToolError } from '../../../errors.ts';
+import { CorruptError, type Finding, type FindingSink, isInaccessible, ToolError } from '../../../errors.ts';
 import { SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
@@ -92,8 +92,10 @@ async function readMemberState(
     const { state, wal } = await readBeside(schema, paths, log, pacer);
     return { state: isRunning ? asOfDatabase(state) : state, nodeId: wal.reader.metadata!.nodeId };
   } catch (error) {
-    if (error instanceof ToolError && error.code !== 'interrupted') return error;
-    throw error;
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    // A missing file stops etcd too, but etcd may be allowed to read more than this process.
+    if (isInaccessible(error) && error.code !== 'io.not-found') throw error;
+    return error;
   }
 }
 
