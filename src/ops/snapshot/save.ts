@@ -75,15 +75,17 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('saving') });
   try {
+    let damage: unknown;
     using base = await openBase(files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer }).catch(
       (error: unknown) => {
-        if (!options.acceptsLoss || !isDamage(error)) throw error;
+        if (!isDamage(error)) throw error;
+        damage = error;
         return undefined;
       },
     );
     if (!base)
       return {
-        ...(await saveRecovered(input, file, options)),
+        ...(await saveRecovered(input, file, options, damage)),
         path: dataDir,
         output,
         tookMs: performance.now() - began,
@@ -139,14 +141,18 @@ function isDamage(error: unknown): boolean {
   return isDataError(error) && error.code !== 'agreement.cluster' && error.code !== 'backup.changing';
 }
 
-/** Saves what `recover` finds in a directory that has no undamaged base. */
+/** Saves what `recover` finds in a directory that has no undamaged base. Throws `damage` for a loss that is not accepted. */
 async function saveRecovered(
   input: OpenedInput,
   file: OutputFile,
   options: Omit<SaveOptions, 'dataDir'>,
+  damage: unknown,
 ): Promise<Omit<SaveReport, 'path' | 'output' | 'tookMs'>> {
   const { openRecovery } = await import('../recover.ts');
-  using recovery = await openRecovery([input], options, input.context);
+  using recovery = await openRecovery([input], options, input.context).catch((error: unknown) => {
+    throw isDamage(error) && !options.acceptsLoss ? damage : error;
+  });
+  if (recovery.report.verdict === 'PARTIAL' && !options.acceptsLoss) throw damage;
   const written = await file.write(async (staged) => {
     const backup = await recovery.write(staged, 'save');
     recovery.assertUnchanged();
