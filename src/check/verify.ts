@@ -5,6 +5,7 @@
 import { compareBytes } from '../bytes/memory/order.ts';
 import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
 import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
+import { containerOfName } from '../format/archive/container.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
@@ -119,8 +120,11 @@ async function withForeignFormat(
   if (error.code !== 'bolt.meta.none' || error.affects || memberDir !== undefined) return error;
   if (await hasDatabaseRemains(database, new Pacer({ signal }))) return error;
   const { code, message, where = {} } = error;
-  const hint =
-    'the file is not data of etcd, or is encrypted: use another backup, and check the job that creates it';
+  const named = containerOfName(database)?.what;
+  const cause = named
+    ? `is named like ${named}, but its start is damaged or encrypted`
+    : 'is not data of etcd, or is encrypted';
+  const hint = `the file ${cause}: use another backup, and check the job that creates it`;
   return new ToolError(code, message, { where, hint, affects: 'format', cause: error });
 }
 

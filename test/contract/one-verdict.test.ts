@@ -2,9 +2,18 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { linkSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { readAt } from '../../src/bytes/disk/source.ts';
 import { role } from '../../src/format/proto/authpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
@@ -15,7 +24,7 @@ import { put } from '../store/apply/state-machine.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 import { appendTo, copyFixture, editRows } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
-import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
+import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 
 function writeBackup(t: TestContext, content: Uint8Array): string {
   const path = join(scratch(t), 'backup.db');
@@ -439,16 +448,41 @@ test('restores a database that has applied no entry, and invents no version for 
 });
 
 test('does not judge a member whose last segment cannot be opened', async (t) => {
-  const member = await SimulatedMember.start(t);
-  const [dataDir, other] = [await member.directory(), await member.directory()];
+  const dataDir = await (await SimulatedMember.start(t)).directory();
   symlinkSync('unmounted', join(dataDir, 'member', 'wal', '0000000000000001-0000000000000040.wal'));
   assert.deepEqual(
     exitCodesOf(
       ['verify', dataDir],
       ['wal', 'verify', dataDir],
       ['upgrade', 'check', dataDir, '--to', '3.6'],
-      ['compare', dataDir, other],
+      ['compare', dataDir, fixture('snap/snap-3.6.db')],
     ),
-    [1, 1, 1, 1],
+    [1, 1, 1, 2],
+  );
+});
+
+test('saves a damaged directory that restore and recover accept', async (t) => {
+  const member = await SimulatedMember.start(t);
+  for (let i = 0; i < 20; i++) member.apply(put(`key${i}`, 'v'.repeat(200)));
+  const dataDir = await member.directory();
+  const segment = join(walPath(dataDir), readdirSync(walPath(dataDir))[0]!);
+  writeFileSync(segment, readFileSync(segment).fill(0, 2048, 2560));
+  assert.deepEqual(
+    exitCodesOf(
+      ['verify', dataDir],
+      ['recover', dataDir],
+      ['restore', dataDir, '--dry-run'],
+      ['save', '--data-dir', dataDir, '-o', join(scratch(t), 'saved.db')],
+    ),
+    [3, 0, 0, 0],
+  );
+});
+
+test('says that a file with the name of an archive may have a damaged start', (t) => {
+  const path = join(scratch(t), 'backup.db.gz');
+  writeFileSync(path, gzipSync(readFixture('snap/snap-3.6.db')).fill(0x1e, 0, 1));
+  assert.match(
+    runProgram(['verify', path]).stdout,
+    /UNCHECKED: the file is named like gzip, but its start is damaged/,
   );
 });

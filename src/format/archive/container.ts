@@ -38,3 +38,14 @@ export function containerOf(path: string): Container | undefined {
     throw error;
   }
 }
+
+const EXTENSIONS = [
+  { pattern: /\.t?gz$/i, code: 'bundle.gzip', what: 'gzip' },
+  { pattern: /\.tar$/i, code: 'bundle.tar', what: 'a tar archive' },
+  { pattern: /\.zip$/i, code: 'bundle.zip', what: 'a zip archive' },
+] as const;
+
+/** Returns the format that a file name suggests: the code of its damage, and its name in messages. */
+export function containerOfName(name: string): { code: ErrorCode; what: string } | undefined {
+  return EXTENSIONS.find(({ pattern }) => pattern.test(name));
+}

@@ -9,10 +9,10 @@ import { type Disk, realDisk } from '../../bytes/disk/disk.ts';
 import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
 import type { ProgressSink } from '../../bytes/work/pacer.ts';
-import { type ErrorCode, type FindingSink } from '../../errors.ts';
+import type { FindingSink } from '../../errors.ts';
 import { Archive, type ArchiveLimits } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
-import { containerOfStart, START_SIZE } from './container.ts';
+import { containerOfName, containerOfStart, START_SIZE } from './container.ts';
 import { nameWithin, problemOfName } from './entry-name.ts';
 import { foreignCompression, foreignProgramOf } from './foreign-compression.ts';
 import { gunzipMembers } from './gunzip.ts';
@@ -87,17 +87,11 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
   }
 }
 
-const NAMES: ReadonlyArray<[name: RegExp, code: ErrorCode, what: string]> = [
-  [/\.t?gz$/i, 'bundle.gzip', 'gzip'],
-  [/\.tar$/i, 'bundle.tar', 'a tar archive'],
-  [/\.zip$/i, 'bundle.zip', 'a zip archive'],
-];
-
 /** Reports a note if a plain file has an archive's extension, since its first bytes may be damaged. */
 function noteName(archive: Archive, name: string): void {
-  const known = NAMES.find(([ending]) => ending.test(name));
-  if (!known) return;
-  const [, code, what] = known;
+  const named = containerOfName(name);
+  if (!named) return;
+  const { code, what } = named;
   archive.note({
     code,
     severity: 'note',
