@@ -42,6 +42,8 @@ export function parseRegistryKey(key: string, prefix = REGISTRY_PREFIX): Registr
   const names = parts.slice(hasTwo ? 2 : 1);
   const name = names.pop();
   if (name === undefined || names.length > 1) return undefined;
+  // Damage can extend a key into its value. A control character lies between them, and no folder has one.
+  if (/[^ -\uffff].*\//s.test(key)) return undefined;
   return {
     ...(isGrouped ? groupedResource(folder, inner) : ownResource(hasTwo ? `${folder}/${inner}` : folder)),
     ...(names[0] === undefined ? {} : { namespace: names[0] }),

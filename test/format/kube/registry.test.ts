@@ -57,3 +57,9 @@ test('rejects keys that do not name an object', () => {
     assert.equal(parseRegistryKey(key), undefined, key);
   }
 });
+
+test('takes no namespace and no resource from the value of a damaged record', () => {
+  const fields = '\x10\x04\x18\x04\x20\x01\x2a\x35';
+  for (const key of [`/registry/example.com/cfg${fields}db:/secret/a`, `/registry/cfg${fields}a.b/secret/a`])
+    assert.equal(parseRegistryKey(key), undefined);
+});
