@@ -68,12 +68,13 @@ export class Scratch implements Disposable {
     let archive: PackedPath | undefined = first;
     let address = first.openStream ? name : first.path;
     if (!first.openStream) this.archivePath = first.path;
+    const usage = { unpackedBytes: 0, entryCount: 0 };
     for (let depth = 0; archive; depth++) {
       if (depth === DEPTH_MAX)
         throw new ToolError('kind.unknown', `${name} is packed more than ${DEPTH_MAX} times`);
       const directory = this.#directoryAt(depth);
       this.context.disk.makeDirectory(directory, DIRECTORY_MODE);
-      const unpacked = await unpack({ ...archive, directory, address, limits }, this.context);
+      const unpacked = await unpack({ ...archive, directory, address, limits, usage }, this.context);
       const { place, rest, damage, sizeBytes } = unpacked;
       this.damage.push(...damage);
       this.names.add(place, name);

@@ -15,8 +15,8 @@ import {
   ToolError,
   UnsupportedError,
   UsageError,
-  RefusedError,
 } from '../errors.ts';
+import type { ArchiveUsage } from '../format/archive/archive.ts';
 import { ChunkReader } from '../format/archive/chunk-reader.ts';
 import { containerOfStart } from '../format/archive/container.ts';
 import { type ArchiveLimits, readParts, type ReadPartsOptions } from '../format/archive/reader.ts';
@@ -42,6 +42,7 @@ interface PackedFile extends PackedPath {
   /** The path by which the user can name this archive. It differs from `path` for a nested archive. */
   address: string;
   limits: Partial<ArchiveLimits> | undefined;
+  usage: ArchiveUsage;
 }
 
 interface UnpackedFiles {
@@ -62,11 +63,13 @@ interface UnpackedFiles {
  */
 export async function unpack(packed: PackedFile, context: Context): Promise<UnpackedFiles> {
   const contents = new Contents(packed);
+  const usageBefore = { ...packed.usage };
   try {
     return await unpackSelection(packed, contents, context);
   } catch (error) {
     if (!(error instanceof ToolError) || !contents.isEmpty || !isPathOfMember(packed.inner)) throw error;
     for (const name of listNames(packed.directory)) rmSync(join(packed.directory, name), { recursive: true });
+    Object.assign(packed.usage, usageBefore);
     // Reports name the files of the member in an archive as `ARCHIVE/member/…`, wherever that member lies.
     return await unpackSelection(packed, new Contents({ ...packed, isWithinMember: true }), context);
   }
@@ -82,7 +85,7 @@ async function unpackSelection(
   contents: Contents,
   context: Context,
 ): Promise<UnpackedFiles> {
-  const { path, inner, directory, limits, openStream } = packed;
+  const { path, inner, directory, limits, usage, openStream } = packed;
   const writtenAt = openStream ? new Date() : statSync(path).mtime;
   const writer = new PartWriter(directory, { contents, writtenAt }, context);
   const damage: Finding[] = [];
@@ -101,6 +104,7 @@ async function unpackSelection(
     onDirectory: (name) => void directories.add(name),
     input: await openStream?.(),
     limits,
+    usage,
     disk,
     signal,
     progress: progress?.(`unpacking ${path}`),
@@ -121,7 +125,8 @@ async function unpackSelection(
     keep(error);
   }
   for (const name of contents.otherArchives)
-    if (await mayHoldDatabase(join(directory, name), { limits, disk, signal })) contents.addDatabase(name);
+    if (await mayHoldDatabase(join(directory, name), { limits, usage, disk, signal }))
+      contents.addDatabase(name);
   const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
   const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
   const isOnlyChoice = writer.count === 0 && inner !== '';
@@ -163,7 +168,7 @@ async function mayHoldDatabase(path: string, options: Omit<ReadPartsOptions, 're
     return false;
   } catch (error) {
     if (error instanceof UnsupportedError) return basename(path).includes('.db.');
-    if (error instanceof CorruptError || error instanceof RefusedError) return true;
+    if (error instanceof CorruptError) return true;
     throw error;
   }
 }
@@ -190,7 +195,7 @@ interface Selection {
   isWhole: boolean;
 }
 
-/** Checks the selected files against the nearest manifest above them. Returns that manifest if it is valid. */
+/** Checks the selected files against the manifests above them, up to the nearest valid one, and returns that one. */
 async function checkSelection(
   { packed, contents, writer, isWhole }: Selection,
   sink: FindingSink,
@@ -201,7 +206,7 @@ async function checkSelection(
   const [selected] = contents.choices;
   const prefixes = writer.manifests.map((name) => name.slice(0, -MANIFEST_NAME.length));
   const isAround = (prefix: string): boolean => selected === undefined || `${selected}/`.startsWith(prefix);
-  const [nearest] = prefixes.filter(isAround).sort((a, b) => b.length - a.length);
+  const around = prefixes.filter(isAround).sort((a, b) => b.length - a.length);
   const check = (prefix: string): Promise<Manifest | undefined> => {
     const below = [...writer.sizes].filter(
       ([name]) => name.startsWith(prefix) && basename(name) !== MANIFEST_NAME,
@@ -219,7 +224,8 @@ async function checkSelection(
   // A bundle that has lost its database is not among the choices.
   for (const prefix of prefixes)
     if (!isAround(prefix) && contents.isWanted(prefix + MANIFEST_NAME)) await check(prefix);
-  const manifest = nearest === undefined ? undefined : await check(nearest);
+  let manifest: Manifest | undefined;
+  for (const prefix of around) manifest ??= await check(prefix);
   contents.isBareDatabase = manifest?.kind === 'database';
   return manifest;
 }

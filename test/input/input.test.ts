@@ -6,6 +6,7 @@ import { after, afterEach, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { type Finding, ToolError, UnsupportedError } from '../../src/errors.ts';
+import type { ArchiveLimits } from '../../src/format/archive/archive.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { openInput, sharingInputs } from '../../src/input/input.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
@@ -237,4 +238,24 @@ test('finds a WAL directory in the same archive, and does not call a missing one
   assert.match(await verdictWith(`${path}/d3.6/member/wal`), /^GOOD/);
   for (const walDir of [`${path}/typo`, join(folder, 'typo')])
     assert.equal(await verdictWith(walDir), 'UNCHECKED');
+});
+
+test('counts nested archives against one limit', async () => {
+  const inner = tarOf({ 'backup.db': backup });
+  const path = given('nested.tar.gz', gzipSync(tarOf({ 'inner.tar': inner, 'notes.txt': Buffer.from('x') })));
+  const open = async (limits: Partial<ArchiveLimits>): Promise<void> => {
+    using _ = await openInput(`${path}/inner.tar`, { limits }, context);
+  };
+  await open({ entriesMax: 3 });
+  await assert.rejects(open({ entriesMax: 2 }), { code: 'bundle.bomb' });
+});
+
+test('counts the archives that it searches for a second backup against the same limit', async () => {
+  const filler = gzipSync(gzipSync(Buffer.alloc(backup.length, 1)));
+  const fillers = Object.fromEntries([1, 2, 3].map((number) => [`${number}.gz.gz`, filler]));
+  const path = given('fillers.tar.gz', gzipSync(tarOf({ 'backup.db': backup, ...fillers })));
+  using _ = await openInput(path, {}, context);
+  await assert.rejects(openInput(path, { limits: { sizeBytesMax: 3 * backup.length } }, context), {
+    code: 'bundle.bomb',
+  });
 });

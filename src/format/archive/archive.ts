@@ -11,7 +11,7 @@ import { kindOfPath } from '../datadir.ts';
 import { EntryNames, nameWithin, normalName } from './entry-name.ts';
 
 export interface ArchiveLimits {
-  /** Largest uncompressed size of one archive. */
+  /** Largest uncompressed size of an archive and the archives in it, together. */
   sizeBytesMax: number;
   /** Largest ratio of uncompressed to compressed size. */
   ratioMax: number;
@@ -43,6 +43,14 @@ const TEXT_NAME = /\.(?:json|log|md|mount|service|txt|ya?ml)$|(?:^|\/)readme$/i;
 const NAME_SHOWN_MAX = 200;
 const quoteName = (name: string): string => JSON.stringify(name.slice(0, NAME_SHOWN_MAX));
 
+/** The amounts that count against the limits. An archive shares them with the archives in it. */
+export interface ArchiveUsage {
+  unpackedBytes: number;
+  entryCount: number;
+  /** Returns the size of the outermost archive. Its reader sets it. */
+  packedBytes?: () => number;
+}
+
 export class Archive {
   /** Name of the archive in messages. */
   readonly file: string;
@@ -56,14 +64,15 @@ export class Archive {
   packedOffset: number | undefined;
   readonly #names = new EntryNames();
   readonly #isWanted: ((name: string) => boolean) | undefined;
+  readonly #usage: ArchiveUsage;
   #unpackedBytes = 0;
-  #entryCount = 0;
 
   constructor(options: {
     file: string;
     report: FindingSink;
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
+    usage?: ArchiveUsage | undefined;
     onDirectory?: Archive['onDirectory'];
     isWanted?: ((name: string) => boolean) | undefined;
   }) {
@@ -73,6 +82,8 @@ export class Archive {
     this.#isWanted = options.isWanted;
     this.sizeBytes = options.sizeBytes;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
+    this.#usage = options.usage ?? { unpackedBytes: 0, entryCount: 0 };
+    this.#usage.packedBytes ??= options.sizeBytes;
   }
 
   /**
@@ -92,21 +103,21 @@ export class Archive {
   countBytes(count: number): void {
     this.#unpackedBytes += count;
     const { sizeBytesMax, ratioMax } = this.limits;
-    if (this.#unpackedBytes > sizeBytesMax) {
+    const unpackedBytes = (this.#usage.unpackedBytes += count);
+    if (unpackedBytes > sizeBytesMax) {
       throw this.#bomb(`it unpacks to more than ${sizeBytesMax} bytes`);
     }
-    const packedBytes = this.sizeBytes();
-    if (exceedsRatio({ unpackedBytes: this.#unpackedBytes, packedBytes }, ratioMax)) {
+    const packedBytes = this.#usage.packedBytes!();
+    if (exceedsRatio({ unpackedBytes, packedBytes }, ratioMax)) {
       throw this.#bomb(
-        `${packedBytes} bytes unpack to more than ${this.#unpackedBytes}, over ${ratioMax} times as much`,
+        `${packedBytes} bytes unpack to more than ${unpackedBytes}, over ${ratioMax} times as much`,
       );
     }
   }
 
   /** Counts an entry. Throws `bundle.bomb` if the entry limit is exceeded. */
   countEntry(): void {
-    this.#entryCount++;
-    if (this.#entryCount > this.limits.entriesMax) {
+    if (++this.#usage.entryCount > this.limits.entriesMax) {
       throw this.#bomb(`it has more than ${this.limits.entriesMax} entries`);
     }
   }

@@ -10,7 +10,7 @@ import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
 import type { ProgressSink } from '../../bytes/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
-import { Archive, type ArchiveLimits } from './archive.ts';
+import { Archive, type ArchiveLimits, type ArchiveUsage } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { containerOfName, containerOfStart, START_SIZE } from './container.ts';
 import { nameWithin, problemOfName } from './entry-name.ts';
@@ -38,6 +38,8 @@ export interface ReadPartsOptions {
   /** Receives the name of each directory entry. */
   onDirectory?: ((name: string) => void) | undefined;
   limits?: Partial<ArchiveLimits> | undefined;
+  /** The amounts so far, if this archive lies in another one. Reading adds to them. */
+  usage?: ArchiveUsage | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
   /** A stream to read instead of a file. `path` is then its name in messages. */
@@ -58,6 +60,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     sizeBytes: () => source?.size ?? input.position,
     report: options.report,
     limits: options.limits,
+    usage: options.usage,
     onDirectory: options.onDirectory,
     isWanted: options.isWanted,
   });
