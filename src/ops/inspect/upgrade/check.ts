@@ -17,7 +17,7 @@ import type { MemberState } from '../../../member/member-state.ts';
 import type { InputKind } from '../../../member/paths.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
-import { parseVersion, type Version } from '../../../store/versions.ts';
+import { parseVersion, type Version, VERSIONS } from '../../../store/versions.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from './input.ts';
@@ -100,7 +100,7 @@ async function checkOpened(
   const from = older === undefined ? writerOf({ schema, log }) : undefined;
   const canFix = (version: Version): boolean =>
     !whole || divergenceOf(parseVersion(version)!, whole.state, { hasFix: true }).length === 0;
-  const situation: Situation = { path, input, walDir, from: from ?? to, to, canFix };
+  const situation: Situation = { path, input, walDir, from: from ?? (older ? VERSIONS[0]! : to), to, canFix };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
   const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
