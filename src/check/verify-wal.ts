@@ -63,6 +63,7 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
   const newer = state && newerVersionFinding(state, database!);
   if (newer) sink(newer);
   const start = newer ? { starts: [] } : await checkWal({ ...report, input, state, sink, pacer });
+  await options.checkFacts?.(facts, sink);
   return reportOf(findings, { ...report, ...start, alarms: start.alarms ?? state?.alarms ?? [] });
 }
 

@@ -59,7 +59,7 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
    * has finished and the input is known to be unchanged.
    */
   onFinding?: ((finding: Finding & { layer: Layer }) => void) | undefined;
-  /** Compares the facts with a manifest. Its findings belong to the layer `file`. */
+  /** Compares the facts with a manifest. */
   checkFacts?:
     | ((facts: VerifyReport['facts'], sink: (finding: Finding) => void) => Promise<void>)
     | undefined;

@@ -354,3 +354,21 @@ test('db hash rejects a bundle with an altered part', async (t) => {
   writeFileSync(path, await tarGz(altered(await bundledMember(scratch(t)))));
   assert.equal(runProgram(['db', 'hash', path]).exitCode, 3);
 });
+
+test('checks the manifest of a bundle above that of another program', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  const foreign = { name: `member/${MANIFEST_NAME}`, bytes: Buffer.from('{"x":1}') };
+  writeFileSync(path, await tarGz([...altered(await bundledMember(scratch(t))), foreign]));
+  const { findings } = await verifySnapshot(join(path, 'member/snap/db'), {}, context);
+  assert.ok(findings.some(({ code }) => code === 'bundle.part'));
+});
+
+test('compares the WAL with the manifest if only the WAL is checked', async (t) => {
+  const path = join(scratch(t), 'b.tar.gz');
+  const [first, ...rest] = await bundledMember(scratch(t));
+  const manifest = decodeManifest(first!.bytes);
+  manifest.log!.lastIndex++;
+  writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
+  const { verdict, findings } = await verifySnapshot(path, { layers: ['log'] }, context);
+  assert.deepEqual([verdict, findings.at(-1)?.where.field], ['DAMAGED', 'logLastIndex']);
+});

@@ -61,7 +61,9 @@ export function verifyOpened(input: OpenedInput, options: VerifySnapshotOptions 
   const onFinding = input.withDisplayPaths<LayerFindingSink>((finding) =>
     options.onFinding?.(input.name, finding),
   );
-  const checking = isWalOnly(options) ? checkWalOnly(input, onFinding) : check(input, options, onFinding);
+  const checking = isWalOnly(options)
+    ? checkWalOnly(input, options, onFinding)
+    : check(input, options, onFinding);
   return checking.catch((error: unknown) => unreadableReport(input.name, error, onFinding));
 }
 
@@ -105,17 +107,22 @@ async function loadFactCheck(
     checkFacts(manifest, { ...facts, ...(hasContent && (await hashFacts(input))) }, sink);
 }
 
-async function checkWalOnly(input: OpenedInput, onFinding: LayerFindingSink): Promise<VerifyReport> {
+async function checkWalOnly(
+  input: OpenedInput,
+  options: VerifySnapshotOptions,
+  onFinding: LayerFindingSink,
+): Promise<VerifyReport> {
   const { verifyWal } = await import('../../check/verify-wal.ts');
   const { name, path, walDir, databaseCopy, damage } = input;
   const { signal, progress } = input.context;
-  const options = {
+  const report = await verifyWal(path, {
     walDir,
     databaseCopy,
     damage,
     signal,
     progress: progress?.(`verifying the WAL of ${name}`),
     onFinding,
-  };
-  return reportForEngine(await verifyWal(path, options), input);
+    checkFacts: await loadFactCheck(input, options),
+  });
+  return reportForEngine(report, input);
 }
