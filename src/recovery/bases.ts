@@ -288,11 +288,17 @@ async function isRestoreSource(
     const views = [live!.source, source].map((file) => new BoltView(file));
     if (!isPart || (await compareRecords(views[0]!, views[1]!, pacer)).different > 0) return false;
   }
-  // A backup that holds writes of the WAL is later than the restore.
+  // A backup is later than the restore if it holds writes of the WAL, or if an older one does.
+  const older = databases.flatMap(({ live, member: owner }) =>
+    !owner && live && live.revision < revision ? live.source : [],
+  );
   const isLater = async (): Promise<boolean> => {
-    const entries = restored.entries({ after: 0, upTo: Infinity });
-    const anchors = await findAnchors(new BoltView(source), entries, pacer).catch(ignoreDamage);
-    return (anchors?.length ?? 0) >= ANCHORS_MIN;
+    for (const file of [source, ...older]) {
+      const entries = restored.entries({ after: 0, upTo: Infinity });
+      const anchors = await findAnchors(new BoltView(file), entries, pacer).catch(ignoreDamage);
+      if ((anchors?.length ?? 0) >= ANCHORS_MIN) return true;
+    }
+    return false;
   };
   if (origin?.isLossy && (await isLater())) return false;
   if (isForeignWal({ schema, wal: restored }) || wal.contradicts(point)) return true;
