@@ -61,7 +61,7 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
     if (loss) {
       audit.losses.push(loss);
       // In one history, a later entry does not have a lower revision.
-      const isReordered = (!source || damage === undefined) && database.revision < audit.result.revision;
+      const isReordered = database.revision < audit.result.revision;
       audit.rivals.set(database, loss.kind === 'later-writes' && !isReordered ? 'later' : 'foreign');
     } else if (
       isCompared &&
