@@ -122,16 +122,21 @@ test('old-directory-copied-over-newer: restores the old state', async (t) => {
   assert.match(await adviceFor(dataDir), /recoverable in part .*5 WAL entries are lost, first entry 23/);
 });
 
-test('skips a damaged segment only if the database has applied all of it', async (t) => {
+test('skips a damaged entry only if the database has applied it', async (t) => {
   const { member, older, newer } = await twoCommits(t);
-  const damagedUpTo = async (cut: number): Promise<string> => {
+  const damagedUpTo = async (cut: number, value: string): Promise<string> => {
     const dataDir = await member.directory({ database: older, cuts: [cut] });
     const { path } = listSegments(walPath(dataDir)).segments[0]!;
-    writeFileSync(path, readFileSync(path, 'latin1').replace('v5', 'w5'), 'latin1');
+    const segment = readFileSync(path);
+    segment[segment.lastIndexOf(value)]! ^= 1;
+    writeFileSync(path, segment);
     return dataDir;
   };
-  await assertRecovers(await damagedUpTo(23), 'database', newer);
-  await assert.rejects(save(await damagedUpTo(24)), { code: 'wal.record.crc' });
+  await assertRecovers(await damagedUpTo(23, 'v5'), 'database', newer);
+  const { output } = await save(await damagedUpTo(24, 'v5'));
+  assert.deepEqual(contentOf(readFileSync(output)), contentOf(newer));
+  // Entry 23 writes `v0` again.
+  await assert.rejects(save(await damagedUpTo(24, 'v0')), { code: 'wal.record.crc' });
 });
 
 test('does not replace a database with the state of a shorter WAL', async (t) => {
