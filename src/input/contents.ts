@@ -46,13 +46,18 @@ export class Contents {
 
   /** Returns whether a file is a requested path, lies below one, or is a nested archive that one leads into. */
   isWanted(name: string): boolean {
-    const isSelected = this.#wanted.length === 0 || this.#wantedPart(name) !== '';
-    return isSelected || this.pathWithin(name) !== '' || this.#isOfSeparateWal(name);
+    return this.#isSelected(name) || this.pathWithin(name) !== '' || this.#isOfSeparateWal(name);
+  }
+
+  #isSelected(name: string): boolean {
+    return this.#wanted.length === 0 || this.#wantedPart(name) !== '';
   }
 
   #isOfSeparateWal(name: string): boolean {
     const { walInner } = this.#selector;
-    return walInner !== undefined && name.startsWith(`${walInner}/`) && dataDirAround(name) === undefined;
+    if (walInner === undefined || !name.startsWith(`${walInner}/`)) return false;
+    const isOfSelectedMember = dataDirAround(name) !== undefined && this.#isSelected(name);
+    return !isOfSelectedMember;
   }
 
   /** Returns the rest of the requested path if it continues inside the file `name`, or else an empty string. */

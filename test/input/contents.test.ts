@@ -53,3 +53,8 @@ test('selects one of several databases by its path', () => {
   assert.deepEqual(choicesOf(names, 'c.db'), []);
   assert.deepEqual(choicesOf(names, 'member/wal', true), ['d/member/wal']);
 });
+
+test('unpacks a separate WAL directory that lies in a directory named member', () => {
+  const contents = new Contents({ inner: 'data', walInner: 'disk/member/wal' });
+  assert.ok(contents.isWanted('disk/member/wal/0000000000000000-0000000000000000.wal'));
+});
