@@ -93,6 +93,7 @@ export class OutputFile {
     await deliver(
       { file: name, mode: this.#mode, canReplace: this.#canReplace },
       {
+        unpackedBytes: sizeBytes,
         send: (write) => writeArchive([{ name, sizeBytes, chunks }], 'db.gz', write),
         verify: (file) => assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal),
       },

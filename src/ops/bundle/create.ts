@@ -14,7 +14,6 @@ import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
-import { exceedsRatio } from '../../format/archive/archive.ts';
 import {
   type ArchiveFile,
   type ArchiveFormat,
@@ -120,6 +119,7 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
     const fingerprint = fingerprintOf(contents.input);
     const files = filesOf(contents, container, context);
     const content = {
+      unpackedBytes: files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       async send(write: Write) {
         await writeArchive(files, container, write);
         if (fingerprintOf(contents.input) !== fingerprint) throw changed(source);
@@ -127,9 +127,6 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       verify: (file: string) => assertReadsBack(file, files, context.signal),
     };
     const written = await deliver(to, content, context);
-    const unpackedBytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    if (exceedsRatio({ unpackedBytes, packedBytes: written.sizeBytes }))
-      context.notice?.('the bundle exceeds the limit on the compression ratio: unpack it with tar to use it');
     return { source, manifest: contents.manifest, container, ...written, tookMs: performance.now() - began };
   } catch (error) {
     const names = linked?.names ?? new DisplayNames();

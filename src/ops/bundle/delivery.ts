@@ -4,6 +4,7 @@ import { stageFile } from '../../bytes/disk/staging.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { CommandInput } from '../../bytes/work/shell-command.ts';
 import { CorruptError } from '../../errors.ts';
+import { exceedsRatio } from '../../format/archive/archive.ts';
 import type { Write } from '../../format/archive/writer.ts';
 import type { Context } from '../../input/context.ts';
 
@@ -28,15 +29,17 @@ interface ArchiveSink {
 }
 
 interface Content {
+  /** Size of the files before compression. */
+  unpackedBytes: number;
   send: (write: Write) => Promise<void>;
   /** Throws unless the staged file at `path` holds the content that was sent. */
   verify: (path: string) => Promise<void>;
 }
 
-/** Opens the destination, sends it the content, and closes it. */
+/** Opens the destination, sends it the content, and closes it. Warns if `openInput` would reject its compression ratio. */
 export async function deliver(
   to: Destination,
-  { send, verify }: Content,
+  { unpackedBytes, send, verify }: Content,
   context: Context,
 ): Promise<{ sizeBytes: number; sha256: Buffer }> {
   const sink = sinkFor(to, verify, context);
@@ -50,6 +53,10 @@ export async function deliver(
     });
     const sha256 = hash.digest();
     await sink.finish(sha256);
+    if (exceedsRatio({ unpackedBytes, packedBytes: sizeBytes }))
+      context.notice?.(
+        'the output exceeds the limit on the compression ratio: unpack it with tar or gunzip to use it',
+      );
     return { sizeBytes, sha256 };
   } finally {
     await sink.discard();
