@@ -80,7 +80,8 @@ function isForeign(bytes: Uint8Array, isAroundInput: boolean): boolean {
   const text = new TextDecoder().decode(bytes);
   const missing = OWN_FIELDS.filter((name) => !text.includes(`"${name}"`));
   if (missing.length <= 2) return false;
-  const isJsonLike = /^\s*[[{]/.test(text) && /[\]}]\s*$/.test(text) && !text.includes('\0');
+  const hasEnd = bytes.length > MANIFEST_SIZE_MAX || /[\]}]\s*$/.test(text);
+  const isJsonLike = /^\s*[[{]/.test(text) && hasEnd && !text.includes('\0');
   return isJsonLike ? !/"madeWith": "etcdkit /.test(text) : !isAroundInput && !text.includes('"madeWith"');
 }
 

@@ -10,7 +10,13 @@ import { worstOutcome } from '../../src/check/outcome.ts';
 import type { Layer } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { decodeManifest, encodeManifest, type Manifest, MANIFEST_NAME } from '../../src/input/manifest.ts';
+import {
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  MANIFEST_NAME,
+  MANIFEST_SIZE_MAX,
+} from '../../src/input/manifest.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
@@ -371,4 +377,14 @@ test('compares the WAL with the manifest if only the WAL is checked', async (t) 
   writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
   const { verdict, findings } = await verifySnapshot(path, { layers: ['log'] }, context);
   assert.deepEqual([verdict, findings.at(-1)?.where.field], ['DAMAGED', 'logLastIndex']);
+});
+
+test('notes the manifest.json of another program although it is too large to read', async (t) => {
+  const path = join(scratch(t), 'b.tar');
+  const manifest = Buffer.from(JSON.stringify({ files: 'a'.repeat(MANIFEST_SIZE_MAX) }));
+  writeFileSync(
+    path,
+    tarOf({ [MANIFEST_NAME]: manifest, 'b.db': readFileSync(fixture('snap/snap-3.6.db')) }),
+  );
+  assert.equal((await verifySnapshot(path, {}, context)).verdict, 'GOOD with notes');
 });
