@@ -43,7 +43,7 @@ export function parseRegistryKey(key: string, prefix = REGISTRY_PREFIX): Registr
   const name = names.pop();
   if (name === undefined || names.length > 1) return undefined;
   // Damage can extend a key into its value. A control character lies between them, and no folder has one.
-  if (/[^ -\uffff].*\//s.test(key)) return undefined;
+  if (/[^ -\uffff]/.test(key.slice(0, key.length - name.length))) return undefined;
   return {
     ...(isGrouped ? groupedResource(folder, inner) : ownResource(hasTwo ? `${folder}/${inner}` : folder)),
     ...(names[0] === undefined ? {} : { namespace: names[0] }),
