@@ -39,33 +39,31 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
   const wals = [...ownWals].map(({ wal }) => wal);
   if (wals.some(isFromStart)) {
     const empty = emptyState(dataVersionOf(result.schema, wals[0]));
-    // Only a replay with the keys shows whether etcd has refused an absent write.
-    const skipsKeys = ![...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal);
-    const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys });
-    if (derived && !skipsKeys) {
-      absentWrites.clear();
-      return await compareDerived(derived, EMPTY_NAME, audit);
-    }
+    const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys: true });
     // The right to revoke a lease depends on its keys, which this replay lacks.
     const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
       return reportAccess('the WAL', audit);
+    // Only a replay with the keys shows whether etcd has refused an absent write.
+    const mayBeRefused = [...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal);
+    const withKeys = mayBeRefused && (await deriveFrom(empty, audit, { after: 0 }));
+    if (withKeys) {
+      absentWrites.clear();
+      return await compareDerived(withKeys, EMPTY_NAME, audit);
+    }
   }
   // Each member has applied the entries on its own. The oldest database repeats the most of them.
-  const peer = witnesses.databases
-    .toSorted((a, b) => a.index - b.index)
-    .find(
-      ({ name, member, damage, index }) =>
-        name !== source.witness?.name &&
-        member?.wal &&
-        ownWals.has(member.wal) &&
-        !damage &&
-        index < result.index,
-    );
-  const peerState = peer && placeState(new BoltView(peer.source), peer.name);
-  if (peerState && !(await findContradiction(peerState, peer.member!.wal!, audit.pacer))) {
-    const derived = await deriveFrom(peerState, audit, { after: peer.index });
-    if (derived) await compareDerived(derived, peer.name, audit);
+  for (const peer of witnesses.databases.toSorted((a, b) => a.index - b.index)) {
+    const { name, member, damage, index } = peer;
+    const wal = member?.wal;
+    if (name === source.witness?.name || !wal || !ownWals.has(wal) || damage || index >= result.index)
+      continue;
+    const state = placeState(new BoltView(peer.source), name);
+    if (await findContradiction(state, wal, audit.pacer)) continue;
+    const derived = await deriveFrom(state, audit, { after: index });
+    if (!derived) continue;
+    await compareDerived(derived, name, audit);
+    break;
   }
   const backups = witnesses.databases
     .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
