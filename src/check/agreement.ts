@@ -58,7 +58,7 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   const sinkOfNewKeys = (finding: Finding): void => {
     if (!reportedKeys.has(finding.where.key)) subject.sink(finding);
   };
-  const input = alignmentInputOf(subject);
+  const input = await alignmentInputOf(subject);
   const coverage = await compareContent({ ...subject, sink }, input);
   const hasComparedAllKeys = reportedKeys.size === 0 && (await compareRebuilt({ ...subject, sink }));
   const comparedAbove = input.revision - coverage.comparedCount;

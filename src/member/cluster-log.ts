@@ -42,6 +42,8 @@ export class ClusterLog {
   nonUtf8Indexes: number[] = [];
   /** Index of the last entry that can change which writes are allowed: an alarm or an auth request. */
   lastAccessChange = 0;
+  /** Index of the last entry that raises or clears an alarm. */
+  lastAlarmChange = 0;
   /** Index of the last entry that is a request about leases, alarms, users or roles. */
   lastAccessEntry = 0;
   /** Index of the last compaction request for each revision. */
@@ -80,7 +82,10 @@ export class ClusterLog {
 
   #v3(index: number, request: InternalRaftRequest): void {
     if (hasNonUtf8Text(request)) this.nonUtf8Indexes.push(index);
-    if (changesAccess(request)) this.lastAccessChange = Math.max(this.lastAccessChange, index);
+    if (changesAccess(request)) {
+      this.lastAccessChange = Math.max(this.lastAccessChange, index);
+      if (request.alarm) this.lastAlarmChange = Math.max(this.lastAlarmChange, index);
+    }
     if (!request.txn && /^(?:auth|lease|alarm)/.test(requestName(request) ?? ''))
       this.lastAccessEntry = Math.max(this.lastAccessEntry, index);
     if (request.compaction) this.compactions.set(Number(request.compaction.revision), index);

@@ -13,6 +13,7 @@
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntryRange } from '../../member/effective-wal.ts';
+import type { AccessOf } from './restrictions.ts';
 import type { RevisionReader } from './revisions.ts';
 import { canProduce, isDistinctive, mustWrite, v3RequestOf, writeOf } from './writes.ts';
 
@@ -49,8 +50,9 @@ export interface AlignmentInput {
   floor: number;
   /** Index of the WAL entry that requested the last compaction, or 0. Later entries only write above `floor`. */
   floorIndex: number;
-  /** Last WAL index at which etcd may have rejected a write because of authentication or an alarm. */
-  lastRestrictedIndex: number;
+  accessOf: AccessOf;
+  /** If the newest revision deletes keys, the lease that the first of them had, or 0n. */
+  newestLease: bigint | undefined;
   /** Whether every revision must have an entry. */
   isComplete: boolean;
   pacer: Pacer;
@@ -96,11 +98,19 @@ export async function align(input: AlignmentInput): Promise<Alignment> {
     if (leader.low === floor && index < floorIndex) return leader;
     if (leader.differences.length >= DIFFERENCES_MAX) return leader;
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const op = writeOf(v3RequestOf(entry));
+    const request = v3RequestOf(entry);
+    const op = writeOf(request);
     if (!op) continue;
-    const isCertain = index > input.lastRestrictedIndex && index <= input.consistentIndex && mustWrite(op);
+    const isCertain =
+      index <= input.consistentIndex && mustWrite(op) && input.accessOf(request!, index) === 'allowed';
+    // A revocation matches any tombstone. If it took the newest one by mistake, it would hide the lost writes before it.
+    const revoked = request!.leaseRevoke?.id;
+    const isOtherLease = revoked !== undefined && revoked !== (input.newestLease ?? revoked);
     const next: Alignment[] = [];
-    for (const alignment of alignments) advance(alignment, { op, index, isCertain }, input, next);
+    for (const alignment of alignments) {
+      if (isOtherLease && alignment.low === revision) next.push(alignment);
+      else advance(alignment, { op, index, isCertain }, input, next);
+    }
     alignments = next.length > 1 ? prune(next) : next;
   }
   const finalCost = ({ cost, low }: Alignment): number =>

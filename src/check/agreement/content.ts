@@ -1,9 +1,10 @@
 /** Compares key, value and lease of every revision above the last compaction with the entry that wrote it. */
-import { latin1, showBytes } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import {
   align,
@@ -14,7 +15,8 @@ import {
   DIFFERENCES_MAX,
 } from './alignment.ts';
 import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
-import { keyOfChange, RevisionReader } from './revisions.ts';
+import { restrictionsOf } from './restrictions.ts';
+import { changeOf, keyOfChange, RevisionReader } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import { differingPart, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
 
@@ -49,24 +51,45 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
 }
 
 /** Returns the ranges of revisions and entries to compare. */
-export function alignmentInputOf({ rows, schema, wal, pacer }: Subject): AlignmentInput {
-  const { consistentIndex = 0, isAuthEnabled, alarms } = schema;
+export async function alignmentInputOf(subject: Subject): Promise<AlignmentInput> {
+  const { rows, schema, wal, pacer } = subject;
+  const { consistentIndex = 0 } = schema;
   const { compactRevision } = new MvccStore(new Overlay(rows));
   const floor = Math.max(compactRevision, EMPTY_STORE_REVISION);
   // `--force-new-cluster` can replace entries that the database has already applied.
   const after = wal.lastForcedIndex;
+  const revisions = new RevisionReader(rows);
+  const revision = findNewestRevision(rows, floor);
+  const [newest] = revision > floor ? revisions.changesAt(revision) : [];
+  const deletedKey = newest?.isTombstone ? Uint8Array.from(keyOfChange(newest)) : undefined;
   return {
     wal,
-    revisions: new RevisionReader(rows),
+    revisions,
     entries: { after, upTo: consistentIndex },
     consistentIndex,
-    revision: findNewestRevision(rows, floor),
+    revision,
     floor,
     floorIndex: wal.cluster.compactions.get(compactRevision) ?? 0,
-    lastRestrictedIndex: isAuthEnabled || alarms.length > 0 ? Infinity : wal.cluster.lastAccessChange,
+    accessOf: restrictionsOf(subject),
+    newestLease: deletedKey && (await leaseBefore(revision, deletedKey, subject)),
     isComplete: wal.whyIncomplete === undefined && after === 0,
     pacer,
   };
+}
+
+/** Returns the lease of the last put of a key before a revision, or undefined if there is no such put. */
+async function leaseBefore(
+  revision: number,
+  key: Uint8Array,
+  { rows, pacer }: Subject,
+): Promise<bigint | undefined> {
+  let lease: bigint | undefined;
+  await eachRecord(rows, { pacer }, (record, { value }) => {
+    const { main, keyStart, keyEnd, isEmpty } = record;
+    if (isEmpty || main >= revision || keyEnd - keyStart !== key.length) return;
+    if (compareBytes(value.subarray(keyStart, keyEnd), key) === 0) lease = changeOf(record, value).lease;
+  });
+  return lease;
 }
 
 /** Returns whether the database has revisions that no entry up to the consistent index can have written. */

@@ -15,7 +15,6 @@
  * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
 import { compareBytes, latin1, showBytes, fromLatin1 } from '../../bytes/memory/order.ts';
-import { requestName } from '../../format/proto/request.ts';
 import {
   COMPARE_RESULT,
   COMPARE_TARGET,
@@ -23,20 +22,17 @@ import {
   type PutRequest,
   type RequestOp,
 } from '../../format/proto/rpcpb.ts';
-import { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
-import { checkPermission } from '../../store/apply/permissions.ts';
-import { isRejection } from '../../store/apply/rejected.ts';
 import { holdsFor } from '../../store/apply/txn.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
+import { scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { MissingKeys } from './missing-keys.ts';
+import type { Access } from './restrictions.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import {
@@ -108,9 +104,6 @@ export async function compareLiveValues(
   return values.report();
 }
 
-/** The outcome of the checks for alarms and permissions. */
-type Access = 'allowed' | 'refused' | 'unknown';
-
 class LiveValues {
   readonly #subject: Subject;
   readonly #input: AlignmentInput;
@@ -125,7 +118,6 @@ class LiveValues {
   readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: Access }> = [];
   /** The missing leases of the records, each with the index of an entry that revokes it, or 0. */
   readonly #missingLeases = new Map<bigint, number>();
-  #applier: Applier | undefined;
 
   constructor(subject: Subject, input: AlignmentInput) {
     this.#subject = subject;
@@ -179,7 +171,7 @@ class LiveValues {
   #markObsolete(request: InternalRaftRequest, op: RequestOp, index: number): void {
     const { deleteRange: range } = request;
     const hasRoom = this.#rangeDeletions.length < RANGE_DELETIONS_MAX;
-    const access = range?.rangeEnd.length && hasRoom ? this.#accessOf(request, index) : 'refused';
+    const access = range?.rangeEnd.length && hasRoom ? this.#input.accessOf(request, index) : 'refused';
     if (range && access !== 'refused') {
       // The buffer of the entry is reused.
       const [key, rangeEnd] = [Uint8Array.from(range.key), Uint8Array.from(range.rangeEnd)];
@@ -187,7 +179,7 @@ class LiveValues {
     }
     const key = request.leaseRevoke ? undefined : onlyKeyOf(op);
     if (!key || !this.#keys.find(key, 0, key.length, false) || !this.#isUndecided()) return;
-    if (replaces(op, this.#change().bytes)) this.#replaceBy(index, this.#accessOf(request, index));
+    if (replaces(op, this.#change().bytes)) this.#replaceBy(index, this.#input.accessOf(request, index));
   }
 
   #replaceBy(index: number, access: Access): void {
@@ -246,23 +238,7 @@ class LiveValues {
   }
 
   #isAllowed(request: InternalRaftRequest, index: number): boolean {
-    return this.#accessOf(request, index) === 'allowed';
-  }
-
-  /** The database shows the alarms and the permissions only after their last change. */
-  #accessOf(request: InternalRaftRequest, index: number): Access {
-    if (index > this.#input.lastRestrictedIndex) return 'allowed';
-    const { rows, schema, wal } = this.#subject;
-    if (schema.alarms.length > 0 || index <= wal.cluster.lastAccessChange) return 'unknown';
-    const backend = new Overlay(rows);
-    this.#applier ??= new Applier(backend, new MvccStore(backend), { hasTerm: false });
-    try {
-      checkPermission(requestName(request)!, request, this.#applier);
-      return 'allowed';
-    } catch (error) {
-      if (!isRejection(error)) throw error;
-      return 'refused';
-    }
+    return this.#input.accessOf(request, index) === 'allowed';
   }
 
   /** Reports the damaged values. Returns the number of values that are not confirmed. */

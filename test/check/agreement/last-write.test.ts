@@ -4,10 +4,10 @@ import { verify } from '../../../src/check/verify.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
-import { grant, put } from '../../store/apply/state-machine.ts';
+import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
-import { puts } from '../../support/workloads.ts';
+import { puts, swap } from '../../support/workloads.ts';
 
 const addUser = (name: string): Request => ({ authUserAdd: { name, options: { noPassword: true } } });
 const ENABLE: Request[] = [
@@ -60,6 +60,17 @@ describe('beside a purged WAL, reports a lost put', () => {
     });
   }
 });
+
+for (const hasAuth of [false, true]) {
+  test(`reports a lost create between a deletion and a revocation${hasAuth ? ', with authentication' : ''}`, async (t) => {
+    const member = await memberWithKeys(t, { hasAuth });
+    const sign = (request: Request): Request => (hasAuth ? asRoot(member, request) : request);
+    member.apply(sign(grant(1n)), sign(remove('k0')));
+    member.misapply(sign(swap('lost', 'v', 0)));
+    member.apply(sign({ leaseRevoke: { id: 1n } }));
+    assert.match(await damageIn(member), /writes key "lost" after revision/);
+  });
+}
 
 test('reports the lost tombstone of a revocation that follows another one', async (t) => {
   const member = await memberWithKeys(t);
