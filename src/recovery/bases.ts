@@ -78,7 +78,7 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
     ({ ownWal, revision }) =>
       ownWal !== undefined &&
       ((ownWal.isRestored && revision === newest!.revision) ||
-        (ownWal.commit >= newest!.point.index &&
+        (ownWal.lastIndex >= newest!.point.index &&
           wal.termAt(newest!.point.index) !== undefined &&
           !wal.contradicts(newest!.point))),
   );
