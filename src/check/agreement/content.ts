@@ -40,7 +40,9 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
   const atIndex = await align(input);
   const ahead = await alignAhead(input, atIndex);
   const best = ahead ?? atIndex;
-  const findings = best.differences.toReversed().map((difference) => describe(difference, input));
+  // An entry whose CRC cannot be checked may be the damaged side.
+  const differences = best.differences.filter(({ index }) => !input.wal.unverifiedIndexes.includes(index));
+  const findings = differences.toReversed().map((difference) => describe(difference, input));
   if (ahead) findings.unshift(describeAhead(ahead, input));
   else if (hasUnexplained(best, input)) findings.unshift(describeUnexplained(best, input));
   const atEnd = findings.length === 0 ? await checkLastWrite(subject, input, best.newestIndex) : undefined;
