@@ -3,6 +3,7 @@
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
 import type { Pacer } from '../bytes/work/pacer.ts';
+import { isForeignWal } from '../check/agreement/position.ts';
 import { OTHER_WRITES, v3RequestOf } from '../check/agreement/writes.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
@@ -189,7 +190,10 @@ function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Plan
     // Entries that lead to the end of the database can be applied again, because the last write of a key wins.
     const newest = salvaged.records.at(-1)?.origin.path;
     const { member, live } = databases.find(({ name }) => name === newest) ?? databases[0]!;
-    return (member?.wal?.wal.lastIndex ?? -1) >= (live?.index ?? 0) ? 0 : undefined;
+    const own = member?.wal?.wal;
+    // A stale root page can be from before the restore, whose entries had other numbers.
+    const isRenumbered = own?.isRestored && live && isForeignWal({ schema: live.schema, wal: own });
+    return isRenumbered || (own?.lastIndex ?? -1) >= (live?.index ?? 0) ? 0 : undefined;
   }
   if (!point || wal.contradicts(point)) return undefined;
   const isStart = base.kind === 'empty database' && !wal.isFromStart;

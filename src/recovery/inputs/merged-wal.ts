@@ -57,6 +57,12 @@ export class MergedWal {
     return first.some(({ owner }) => owner.hasNormalEntry && !owner.isRestored);
   }
 
+  /** Returns whether one of the members has written a WAL, or a WAL does not name its member. */
+  isOfAny(memberIds: readonly bigint[]): boolean {
+    const writers = this.#spans.map(({ owner }) => owner.reader.metadata?.nodeId);
+    return memberIds.some((id) => writers.some((writer) => (writer ?? id) === id));
+  }
+
   /** Returns the term of an entry in the longest WAL that holds it. */
   termAt(index: number): number | undefined {
     return this.#holding(index)[0]?.termAt(index);

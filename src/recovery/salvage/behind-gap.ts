@@ -48,10 +48,10 @@ export async function replayBehindGap(
   { wal, version, targetVersion, keepsTail, pacer }: ReplayJob,
 ): Promise<BehindGap | undefined> {
   const { members } = schemaOfView(rows, 'the result', () => {});
-  // An empty database lists no member. The result is partial anyway, so it takes all entries.
+  // An empty or stale database does not show the voters. The result is partial anyway, so it takes all entries.
   const upTo = wal.lastCommitted({
     voters: () => voterIdsOf(members),
-    keepsTail: keepsTail || members.length === 0,
+    keepsTail: keepsTail || !wal.isOfAny(members.map(({ id }) => id)),
   });
   // In one log the terms never fall, so an entry of an earlier term was replaced.
   function* entries(): Generator<WalEntry> {
