@@ -5,8 +5,7 @@ import type { RecoveryBaseKind } from '../recovery/bases.ts';
 import type { RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
 import { countRevisions } from '../state/ranges.ts';
-import type { encodeOrigin } from '../store/schema/origin.ts';
-import { isEdited, type Origin } from '../store/schema/origin.ts';
+import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 
 export interface RecoverReport
   extends
@@ -100,8 +99,9 @@ export function lacksOnlyTail({ losses }: Pick<RecoverReport, 'losses'>): boolea
 /** Returns the origin record of a result. It names no path, so the same inputs give the same bytes anywhere. */
 export function originOfResult(
   { losses, affected, verdict, until }: JudgedResult,
-  { command, isExact, earlier }: { command: string; isExact: boolean; earlier?: Origin | undefined },
-): Parameters<typeof encodeOrigin>[0] {
+  { isExact, doubt }: Pick<Audit, 'isExact' | 'doubt'>,
+  { command, earlier }: { command: string; earlier?: Origin | undefined },
+): OriginFacts {
   const isLossy = verdict === 'PARTIAL';
   const kinds = [...losses.map(({ kind }) => kind), ...(affected.length > 0 ? (['values'] as const) : [])];
   const inexact =
@@ -111,5 +111,5 @@ export function originOfResult(
     ...(isExact || (isLossy && until === undefined) ? [] : [inexact]),
     ...kinds.map((kind) => LOSS_KINDS[kind]),
   ]);
-  return { command: isEdited(earlier) ? earlier!.command : command, changes: [...changes], isLossy };
+  return { command: isEdited(earlier) ? earlier!.command : command, changes: [...changes], isLossy, doubt };
 }

@@ -194,7 +194,7 @@ export async function openRecovery(
     const write: Recovery['write'] = (staged, command) => {
       const inputBytes = recoveryInputs.sizeBytes;
       const rows = new Overlay(plan.rows);
-      const origin = originOfResult(report, { command, isExact: audit.isExact, earlier: plan.origin });
+      const origin = originOfResult(report, audit, { command, earlier: plan.origin });
       const state = { ...schemaOfView(rows, base.path, () => {}), revision };
       rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
       return writeBackup({ open: () => viewSource(rows, inputBytes), inputBytes }, staged, context);

@@ -99,8 +99,8 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     if (audit.verdict === 'PARTIAL' && !options.acceptsLoss) throw lossError(judged, dataDir);
     const schema = schemaOfView(rows, source.name);
     // An exact result is like the backup of a running member, and needs no origin record.
-    if (!audit.isExact) {
-      const origin = originOfResult(judged, { command: 'save', isExact: false });
+    if (!audit.isExact || audit.doubt !== undefined) {
+      const origin = originOfResult(judged, audit, { command: 'save' });
       rows.put(
         'meta',
         Buffer.from(ORIGIN_KEY),

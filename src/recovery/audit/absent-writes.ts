@@ -14,9 +14,9 @@ import type { AuditCase } from './case.ts';
 import { isCopy } from './databases.ts';
 import type { ProvenSource } from './source.ts';
 
-/** Records a loss for the writes that must have succeeded, and a limit for one that only a refusal can explain. */
+/** Records a loss for the writes that must have succeeded, and a doubt for one that only a refusal can explain. */
 export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { absentWrites, result, losses, keys, limits, pacer } = audit;
+  const { absentWrites, result, losses, keys, pacer } = audit;
   const lost = new Set<string>();
   let doubtful: AbsentWrite | undefined;
   for (const [{ wal }, writes] of absentWrites) {
@@ -38,7 +38,7 @@ export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource):
   if (revision > result.revision && !audit.claim.until) {
     const message = `${name} lacks the write of entry ${doubtful.index}, and its free pages reach revision ${revision}`;
     losses.push({ kind: 'entries', message });
-  } else limits.push(`nothing shows that etcd refused entry ${doubtful.index}, whose write is absent`);
+  } else audit.doubt = `nothing shows that etcd refused entry ${doubtful.index}, whose write is absent`;
 }
 
 /** Returns whether another database has applied the entry at `index` too. The audit compares it with the result. */

@@ -37,7 +37,7 @@ import { Witnesses } from './witnesses.ts';
  */
 export type RecoveryVerdict = 'COMPLETE' | 'CONSISTENT' | 'PARTIAL';
 
-export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'guessedIndex'> {
+export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'doubt' | 'guessedIndex'> {
   verdict: RecoveryVerdict;
   /** Number of live values that no checksum and no second copy cover. Undefined if the result has no proven source. */
   uncoveredCount: number | undefined;
@@ -103,6 +103,8 @@ async function auditClaim(
     await auditSecondSource(audit, source);
   }
   if (source) await auditAbsentWrites(audit, source);
+  const doubt = audit.doubt ?? source?.witness?.origin?.doubt;
+  if (doubt !== undefined) audit.limits.push(doubt);
   if (source && confirmedRevision < source.revision) auditAlarms(audit, source);
   await auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
@@ -118,6 +120,7 @@ async function auditClaim(
     losses,
     keys,
     limits,
+    doubt,
     guessedIndex,
     uncoveredCount,
     isExact: isExact && isProven,

@@ -47,6 +47,8 @@ export interface AuditCase {
   keys: AffectedKey[];
   /** Reasons why later writes may have existed. Each makes the verdict CONSISTENT at best. */
   limits: string[];
+  /** Why the result may lack an earlier write. It makes the verdict CONSISTENT at best, and goes into the origin record. */
+  doubt?: string | undefined;
   /** The first applied entry whose outcome is unknown. */
   guessedIndex?: number | undefined;
   pacer: Pacer;

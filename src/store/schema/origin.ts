@@ -19,11 +19,19 @@ export interface Origin {
   changes: string[];
   /** Set if data is lost or uncertain. */
   isLossy?: true;
+  /** Why a write may be absent. The SHA-256 of the backup would otherwise hide that its source was in doubt. */
+  doubt?: string;
   consistentIndex: number;
   revision: number;
   /** Member ids in hex, sorted. */
   members: string[];
 }
+
+/** The fields of a record that do not identify the state. */
+export type OriginFacts = Pick<Origin, 'command' | 'changes'> & {
+  isLossy?: boolean | undefined;
+  doubt?: string | undefined;
+};
 
 /** The fields of a database that identify its state, apart from the revision. */
 interface Identity {
@@ -38,7 +46,7 @@ const idsOf = ({ members }: Identity): string[] => members.map(({ id }) => forma
 
 /** Returns the record for a backup in the given state. */
 export function encodeOrigin(
-  { command, changes, isLossy }: Pick<Origin, 'command' | 'changes'> & { isLossy?: boolean | undefined },
+  { command, changes, isLossy, doubt }: OriginFacts,
   state: Identity & { revision: number },
 ): Uint8Array {
   const rest = changes.length - CHANGES_MAX;
@@ -46,6 +54,7 @@ export function encodeOrigin(
     command,
     changes: rest > 0 ? [...changes.slice(0, CHANGES_MAX), `made ${plural(rest, 'more change')}`] : changes,
     ...(isLossy && { isLossy }),
+    ...(doubt !== undefined && { doubt }),
     consistentIndex: state.consistentIndex ?? 0,
     revision: state.revision,
     members: idsOf(state),
@@ -60,9 +69,9 @@ export function decodeOrigin(value: Uint8Array): Origin {
   let cause: unknown;
   try {
     const origin = JSON.parse(Buffer.from(value).toString()) as Origin;
-    const { command, changes, consistentIndex, revision, members } = origin;
+    const { command, changes, doubt = '', consistentIndex, revision, members } = origin;
     const hasNumbers = [consistentIndex, revision].every(Number.isSafeInteger);
-    if (hasNumbers && [[command], changes, members].every(isTexts)) return origin;
+    if (hasNumbers && [[command, doubt], changes, members].every(isTexts)) return origin;
   } catch (error) {
     cause = error;
   }
@@ -94,8 +103,8 @@ export function startsHistory(origin: Origin | undefined): boolean {
 }
 
 /** Returns the record as lines for the operator. */
-export function describeOrigin({ command, changes }: Origin): string[] {
-  return [`written by etcdkit ${command}`, ...changes];
+export function describeOrigin({ command, changes, doubt }: Origin): string[] {
+  return [`written by etcdkit ${command}`, ...changes, ...(doubt === undefined ? [] : [doubt])];
 }
 
 /** Returns why a derived backup cannot be combined with the files of the history that it left. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { ALARM_ACTION, ALARM_TYPE, COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -7,7 +8,8 @@ import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
-import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
+import { scratch } from '../../support/scratch.ts';
+import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
 const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace } });
@@ -56,6 +58,13 @@ describe('for a last write that an alarm may have refused', () => {
       [verdict, limits],
       ['CONSISTENT', ['nothing shows that etcd refused entry 8, whose write is absent']],
     );
+  });
+
+  test('keeps the doubt in the result', async (t) => {
+    const directory = await (await member(t)).directory({ firstIndex: 5 });
+    const output = join(scratch(t), 'result.db');
+    const { limits } = await recover([directory], { output }, plainContext());
+    assert.deepEqual((await plan(output, walPath(directory))).limits, limits);
   });
 
   test('claims it if the WAL is complete', async (t) => {
