@@ -9,6 +9,8 @@ import type { Metas } from '../format/bolt/meta.ts';
 export interface FileParts extends Backup {
   /** Set if the file continues after its database, but ends with neither a whole page nor its SHA-256. */
   damage?: Finding;
+  /** Whether a page or more follows the SHA-256, as if a job has appended a later backup. */
+  mayHoldMore?: boolean;
 }
 
 /** Splits a backup or a database. Reads at most 64 bytes. */
@@ -21,14 +23,17 @@ export function readFileParts(source: Source, metas: Metas): FileParts {
   const digestEnd = end + TRAILER_SIZE;
   const digest = size > digestEnd ? findDigestAt(source, end, metas) : undefined;
   if (digest) {
+    const mayHoldMore = size - digestEnd >= metas.pageSize;
     const damage: Finding = {
       code: 'backup.size',
       severity: 'lossy',
       where: { file, offset: digestEnd },
       message: `the backup has ${plural(size - digestEnd, 'byte')} after its SHA-256`,
-      hint: `use a copy of its first ${digestEnd} bytes`,
+      hint: mayHoldMore
+        ? `the rest may be a later backup: split the file after ${digestEnd} bytes, and verify both parts`
+        : `use a copy of its first ${digestEnd} bytes`,
     };
-    return { databaseSize: end, digest, damage };
+    return { databaseSize: end, digest, damage, mayHoldMore };
   }
 
   const parts = readBackup(source);

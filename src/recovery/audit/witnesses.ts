@@ -100,6 +100,9 @@ export class Witnesses implements Disposable {
     for (const path of databases) {
       this.#files.push(new FileSource(path));
       const database = await examineDatabase(this.#files.at(-1)!, member, pacer);
+      const { source, metas } = database;
+      if (metas && readFileParts(source, metas).mayHoldMore)
+        this.unreadable.push(`${name} continues after its SHA-256, perhaps with a later backup`);
       this.databases.push({
         ...database,
         damage: database.damage ?? (database.isSealed ? undefined : outerDamage),

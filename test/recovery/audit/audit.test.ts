@@ -440,3 +440,21 @@ describe('for a write with an old auth revision that only the WAL holds', () => 
     await assertProven(await directory(t, { isFlipped: false }));
   });
 });
+
+test('does not take the first of two joined backups for the newest state', async (t) => {
+  const backup = readFileSync(fixture('snap/snap-3.6.db'));
+  await assertDoubted(/continues after its SHA-256/, fileOf(t, Buffer.concat([backup, backup])));
+  const { verdict } = await plan(fileOf(t, Buffer.concat([backup, Buffer.from('Snapshot saved\n')])));
+  assert.equal(verdict, 'CONSISTENT');
+});
+
+test('does not claim that a deletion is the last one without a WAL', async (t) => {
+  const member = await branch(t, 'a', 3);
+  member.apply(remove('k0'), put('later'));
+  const until = { deletedKey: 'k0' };
+  const { verdict, limits } = await recover([await backupOf(t, member)], { until }, plainContext());
+  assert.deepEqual(
+    [verdict, limits],
+    ['CONSISTENT', ['the point may be later, because the inputs have no WAL']],
+  );
+});
