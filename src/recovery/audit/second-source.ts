@@ -142,12 +142,9 @@ export async function deriveFrom(
   if (links.some(({ owner }) => owner.wal.lastForcedIndex > after)) return undefined;
   const rows = new Overlay(state.rows);
   rows.put('meta', Buffer.from('consistent_index'), encodeIndex(after));
-  const replayed = await replayLinks(
-    skipsKeys ? links.map(withoutKeys) : links,
-    { ...state, rows },
-    audit,
-    true,
-  );
+  const replayed = await replayLinks(skipsKeys ? links.map(withoutKeys) : links, { ...state, rows }, audit, {
+    keepsTxnReads: true,
+  });
   const isCertain = replayed && replayed.ambiguous.length + replayed.disputed.length === 0;
   return isCertain ? placeState(replayed.rows, 'the replay') : undefined;
 }

@@ -17,6 +17,7 @@ import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '.
 import { type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
+import type { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { stale, denied } from '../../store/apply/permissions.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
@@ -30,6 +31,7 @@ import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
 import { type AuditCase, findContradiction, ACCOUNT_WRITES } from './case.ts';
+import { GuardCheck } from './guards.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
 
@@ -303,11 +305,15 @@ async function replayAndCompare(
     audit.guessedIndex = reapplied;
     return void losses.push({ kind: 'entries', message });
   }
-  let replayed = await replayLinks(links, source, audit, false);
+  // A complete WAL derives the users and roles a second time.
+  const isCovered =
+    source.witness?.isSealed !== false || [...audit.ownWals].some(({ wal }) => isFromStart(wal));
+  const guards = isCovered ? undefined : new GuardCheck(source);
+  let replayed = await replayLinks(links, source, audit, { guards });
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
   if (first && (await isRejectionConfirmed(source, audit)))
-    replayed = await replayLinks(links, source, audit, true);
+    replayed = await replayLinks(links, source, audit, { keepsTxnReads: true });
   else if (first) {
     const count = plural(more.length + 1, 'request');
     const message = `etcd may have applied or rejected ${count}, depending on its release and on restarts, first entry ${first.index} (${first.reason})`;
@@ -320,9 +326,7 @@ async function replayAndCompare(
     audit.guessedIndex = outdated.index;
     return void losses.push({ kind: 'entries', message });
   }
-  // A complete WAL derives the users and roles a second time.
-  const isCovered =
-    source.witness?.isSealed !== false || [...audit.ownWals].some(({ wal }) => isFromStart(wal));
+  if (guards && !first) reportGuards(guards, source, audit);
   const refused = isCovered
     ? undefined
     : replayed!.rejected.find(({ reason }) => reason === denied().message);
@@ -331,6 +335,20 @@ async function replayAndCompare(
       `only the roles in ${source.witness!.name} show that etcd refused entry ${refused.index}`,
     );
   return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
+}
+
+function reportGuards(
+  { impossible, isRefuted }: GuardCheck,
+  { witness }: ProvenSource,
+  audit: AuditCase,
+): void {
+  const [first] = impossible;
+  if (!first) return;
+  const claim = `entry ${first.index} expects revision ${first.named}, which its key never had`;
+  if (!isRefuted) return void (audit.doubt = claim);
+  audit.guessedIndex = first.index;
+  audit.losses.push({ kind: 'entries', message: `${witness!.name} contradicts what clients saw: ${claim}` });
+  if (first.damagedKey) audit.keys.push({ key: first.damagedKey, doubt: 'conflict' });
 }
 
 /** Returns whether a checksum covers the auth revision of the source, or its clients and their changes have reached it. */
@@ -386,7 +404,8 @@ async function isRejectionConfirmed(source: ProvenSource, audit: AuditCase): Pro
   for (const { index, revision, schema, damage, origin } of audit.witnesses.databases) {
     if (damage !== undefined || origin || index < audit.result.index) continue;
     const links = linkEntries(source.index, { index, term: schema?.term }, audit);
-    if (links && (await replayLinks(links, source, audit, true))?.revision === revision) return true;
+    if (links && (await replayLinks(links, source, audit, { keepsTxnReads: true }))?.revision === revision)
+      return true;
   }
   return false;
 }
@@ -396,7 +415,7 @@ export async function replayLinks(
   links: readonly EntryLink[],
   source: PlacedState,
   { claim, pacer }: AuditCase,
-  keepsTxnReads: boolean,
+  { keepsTxnReads = false, guards }: { keepsTxnReads?: boolean; guards?: GuardCheck | undefined },
 ): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {
   const rows = new Overlay(source.rows);
   const version = claim.targetVersion ?? dataVersionOf(source.schema, links[0]!.owner.wal);
@@ -409,6 +428,12 @@ export async function replayLinks(
     passwordCost: THROWAWAY_PASSWORD_COST,
     pacer,
   };
-  const replay = await replayEntries(rows, () => linkedEntries(links), options).catch(ignoreDamage);
+  function* select({ keys }: Applier): Generator<WalEntry> {
+    for (const entry of linkedEntries(links)) {
+      guards?.add(entry, keys, rows);
+      yield entry;
+    }
+  }
+  const replay = await replayEntries(rows, select, options).catch(ignoreDamage);
   return replay && { ...replay, rows };
 }

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { keyValue } from '../../../src/format/proto/mvccpb.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { recover } from '../../../src/ops/recover.ts';
+import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { text } from '../../store/database-builder.ts';
+import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
+import { compact, swap } from '../../support/workloads.ts';
+
+/** The revision of key `pod` in the database, which ends at revision 5. The WAL begins after that write. */
+const WRITTEN = encodeRevision(2, 0);
+
+const DAMAGES = {
+  none() {},
+  'a flipped key'({ backend }: SimulatedMember) {
+    const record = keyValue.decode(backend.get('key', WRITTEN)!);
+    backend.put('key', WRITTEN, keyValue.encode({ ...record, key: text('xod') }));
+  },
+  'a lost record': ({ backend }: SimulatedMember) => backend.delete('key', WRITTEN),
+};
+
+async function verdictOf(t: TestContext, damage: keyof typeof DAMAGES, later: Request[]): Promise<string> {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('pod'), put('node'));
+  const firstIndex = member.lastIndex + 1;
+  member.apply(put('a'), put('b'), compact(5));
+  DAMAGES[damage](member);
+  await member.commit();
+  member.apply({ authUserList: {} });
+  const database = await member.commit();
+  for (const request of later) member.append(request);
+  return (await recover([await member.directory({ database, firstIndex })], {}, plainContext())).verdict;
+}
+
+const UPDATES = [swap('pod', 'v', 2), swap('node', 'v', 3), swap('pod', 'v', 6), swap('node', 'v', 7)];
+
+const CASES: Record<string, [damage: keyof typeof DAMAGES, later: Request[], verdict: string]> = {
+  'updates that pass': ['none', UPDATES, 'COMPLETE'],
+  'a client that has missed a write': ['none', [put('pod'), swap('pod', 'v', 2)], 'COMPLETE'],
+  'a revision that no entry can have made': [
+    'none',
+    [swap('pod', 'v', 98), swap('pod', 'v', 99)],
+    'COMPLETE',
+  ],
+  'one made-up revision': ['none', [swap('pod', 'v', 4), swap('pod', 'v', 4)], 'CONSISTENT'],
+  'a made-up revision before an update that passes': [
+    'none',
+    [swap('pod', 'v', 4), put('node'), swap('node', 'v', 6)],
+    'COMPLETE',
+  ],
+  'one update of the damaged key': ['a flipped key', UPDATES.slice(0, 1), 'PARTIAL'],
+  'updates whose revisions are shifted': ['a lost record', UPDATES, 'PARTIAL'],
+};
+
+for (const [name, [damage, later, verdict]] of Object.entries(CASES)) {
+  test(`is ${verdict} after ${name}`, async (t) => {
+    assert.equal(await verdictOf(t, damage, later), verdict);
+  });
+}
