@@ -95,9 +95,10 @@ export interface AffectedGroup {
 
 const EXAMPLES_MAX = 10;
 
+/** Counts each key once, for the first reason that it has. */
 export function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[] {
   const groups = new Map<Uncertainty, AffectedGroup>();
-  for (const key of keys) {
+  for (const key of distinct(keys)) {
     const group = groups.get(key.doubt) ?? { doubt: key.doubt, count: 0, examples: [] };
     groups.set(key.doubt, group);
     if (group.count++ < EXAMPLES_MAX) group.examples.push(key);
