@@ -132,6 +132,7 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
     rows: one.rows,
     source: sourceOf(one),
   });
+  const restoredFrom = base.point?.index === 0 && base.losses.length > 0 ? base.path : undefined;
   const origin = planning.databases.find(({ name }) => name === base.path)?.origin;
   return {
     ...report,
@@ -144,7 +145,14 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
     origin: base.point?.index === 0 ? undefined : origin,
     end:
       until && !isAtGoal ? ('index' in until ? `entry ${point?.index}` : `revision ${revision}`) : undefined,
-    claim: { ...claimOf(attempt), searched: searched && claimOf(searched), until, keepsTail, targetVersion },
+    claim: {
+      ...claimOf(attempt),
+      restoredFrom,
+      searched: searched && claimOf(searched),
+      until,
+      keepsTail,
+      targetVersion,
+    },
   };
 }
 

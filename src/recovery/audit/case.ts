@@ -22,6 +22,8 @@ export interface RecoveryClaim {
   rows: BackendView;
   /** The state that the WAL was applied to. Undefined for a result that was put together from pieces. */
   source: { kind: 'live' | 'older'; path: string } | { kind: 'empty' } | undefined;
+  /** The backup that the member is presumed to have been restored from. The planner reports that as a loss. */
+  restoredFrom?: string | undefined;
   until?: Until | undefined;
   /** The history in which a deletion or a time was found. It keeps the records that a compaction would delete. */
   searched?: Pick<RecoveryClaim, 'rows' | 'source'> | undefined;

@@ -46,6 +46,7 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
   const { databases } = audit.witnesses;
   for (const database of databases) {
     const { origin, damage } = database;
+    if (!source && database.name === audit.claim.restoredFrom) continue;
     const isSource = isSourceOf(database, audit, source);
     // A derived backup is no evidence for its sources, but an exact one can contradict the result.
     const isEvidence = !origin || isEdited(origin);
