@@ -45,6 +45,12 @@ export function describeLosses({ losses, affected }: Pick<RecoverReport, 'losses
   ];
 }
 
+/** Returns what the verdict assumes about the values, if anything. */
+export function describeAssumption({ uncoveredCount: count }: Pick<Audit, 'uncoveredCount'>): string[] {
+  const values = `${plural(count ?? 0, 'value')} that no checksum and no second copy cover`;
+  return count ? [`${values} ${count === 1 ? 'is' : 'are'} intact`] : [];
+}
+
 /** Returns sentences on the point at which the recovery stopped, and on the entries that it applied. */
 export function describeRecovery(report: RecoverReport): string[] {
   const { until, replay, base, revision } = report;
@@ -56,6 +62,7 @@ export function describeRecovery(report: RecoverReport): string[] {
   return [
     ...(until === undefined ? [] : [`stopped at ${until}`]),
     to > from ? `${entries} applied to ${name}` : `the result is built from ${name}${dropped}`,
+    ...describeAssumption(report).map((sentence) => `assumed: ${sentence}`),
     describeVerdict(report),
   ];
 }

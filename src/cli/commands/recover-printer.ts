@@ -3,6 +3,7 @@ import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { restoreCommand } from '../../check/advice.ts';
 import {
+  describeAssumption,
   describeBase,
   describeVerdict,
   lacksOnlyTail,
@@ -16,7 +17,7 @@ import type { ReportEntry } from '../print/report.ts';
 
 /** Returns the text report. Its last line is the verdict and the next step. `lost` is the path of the full list. */
 export function recoverText(report: RecoverReport, lost: string | undefined): string {
-  const { paths, backup, replay, revision, losses, uncoveredCount } = report;
+  const { paths, backup, replay, revision, losses } = report;
   let text = backup ? `recovered ${paths.join(', ')} as ${backup.path}\n` : `plan for ${paths.join(', ')}\n`;
   for (const warning of report.warnings) text += line('warning', warning);
   if (report.until !== undefined) text += line('until', report.until);
@@ -29,11 +30,7 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
     const how = by === 'page scan' ? ', found by the page scan' : '';
     text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
   }
-  if (uncoveredCount)
-    text += line(
-      'assumed',
-      `${plural(uncoveredCount, 'value')} that no checksum and no second copy cover ${uncoveredCount === 1 ? 'is' : 'are'} intact`,
-    );
+  for (const sentence of describeAssumption(report)) text += line('assumed', sentence);
   for (const [i, { kind, message }] of losses.entries()) {
     const isFirst = losses[i - 1]?.kind !== kind;
     const isGroup = !isFirst || losses[i + 1]?.kind === kind;

@@ -42,7 +42,8 @@ export interface SaveOptions {
   acceptsLoss?: boolean | undefined;
 }
 
-export interface SaveReport extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits'> {
+export interface SaveReport
+  extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits' | 'uncoveredCount'> {
   base: RecoveryBaseKind;
   warnings: string[];
   /** The verdict as a sentence. */
@@ -119,12 +120,13 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       return backup;
     });
     const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(schema.members.length)];
-    const { verdict, limits } = audit;
+    const { verdict, limits, uncoveredCount } = audit;
     return {
       ...replay,
       ...written,
       verdict,
       limits,
+      uncoveredCount,
       summary: describeVerdict(judged),
       warnings,
       path: dataDir,
@@ -159,7 +161,7 @@ async function saveRecovered(
     return backup;
   });
   const { report } = recovery;
-  const { base, verdict, limits, revision } = report;
+  const { base, verdict, limits, uncoveredCount, revision } = report;
   const { index = 0 } = base;
   const replay = report.replay ?? {
     from: index,
@@ -178,6 +180,7 @@ async function saveRecovered(
     revision,
     verdict,
     limits,
+    uncoveredCount,
     summary: describeVerdict(report),
     warnings: [...report.warnings, ...describeLosses(report)],
   };

@@ -1,5 +1,6 @@
 /** Formats the report of a backup saved from a data directory: applied, rejected and skipped WAL entries. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
+import { describeAssumption } from '../../../ops/recover-summary.ts';
 import type { SaveReport } from '../../../ops/snapshot/save.ts';
 import { BASE_NAMES } from '../../../state/member-replay.ts';
 import { labeledLine as line } from '../../print/maintenance.ts';
@@ -24,6 +25,7 @@ export function saveText(report: SaveReport): string {
     const why = 'the WAL does not show that they were committed';
     text += line('left out', `entries ${to + 1} to ${lastIndex}: ${why}`);
   }
+  for (const sentence of describeAssumption(report)) text += line('assumed', sentence);
   const digest = Buffer.from(report.sha256).toString('hex');
   text += line('backup', `revision ${report.revision}, ${humanizeBytes(report.sizeBytes)}, verified in full`);
   text += line('SHA-256', digest);
@@ -42,6 +44,7 @@ export function saveEntry(report: SaveReport): ReportEntry {
     { json: 'output', field: 'Output', column: 'output', value: report.output },
     { json: 'verdict', field: 'Verdict', value: report.verdict },
     { json: 'limits', value: report.limits },
+    { json: 'uncoveredValues', field: 'Uncovered values', value: report.uncoveredCount ?? null },
     { json: 'base', field: 'Base', value: report.base },
     { json: 'warnings', value: report.warnings },
     { json: 'databaseIndex', field: 'Database index', column: 'database at', value: from },
