@@ -1,4 +1,5 @@
 /** Finds the end of the database in a file, and the SHA-256 after it, also if the file was cut off or extended. */
+import { oddByteOf } from '../bytes/disk/chunks.ts';
 import { readAt, type Source } from '../bytes/disk/source.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import type { Finding } from '../errors.ts';
@@ -6,14 +7,16 @@ import { type Backup, readBackup, TRAILER_SIZE } from '../format/backup/trailer.
 import { PAGE_HEADER } from '../format/bolt/layout.ts';
 import type { Metas } from '../format/bolt/meta.ts';
 
+const CHUNK_SIZE = 1 << 16;
+
 export interface FileParts extends Backup {
   /** Set if the file continues after its database, but ends with neither a whole page nor its SHA-256. */
   damage?: Finding;
-  /** Whether a page or more follows the SHA-256, as if a job has appended a later backup. */
+  /** Whether a page or more of data follows the SHA-256, as if a job has appended a later backup. */
   mayHoldMore?: boolean;
 }
 
-/** Splits a backup or a database. Reads at most 64 bytes. */
+/** Splits a backup or a database. Reads at most 64 bytes, and any padding after the SHA-256. */
 export function readFileParts(source: Source, metas: Metas): FileParts {
   const { size, name: file } = source;
   const end = metas.live.highWaterMark * metas.pageSize;
@@ -23,7 +26,7 @@ export function readFileParts(source: Source, metas: Metas): FileParts {
   const digestEnd = end + TRAILER_SIZE;
   const digest = size > digestEnd ? findDigestAt(source, end, metas) : undefined;
   if (digest) {
-    const mayHoldMore = size - digestEnd >= metas.pageSize;
+    const mayHoldMore = size - digestEnd >= metas.pageSize && !isPadding(source, digestEnd);
     const damage: Finding = {
       code: 'backup.size',
       severity: 'lossy',
@@ -60,4 +63,11 @@ function findDigestAt(source: Source, end: number, { slots }: Metas): Uint8Array
   const bytes = readAt(source, end, TRAILER_SIZE);
   const isPage = PAGE_HEADER.decode(bytes, 0).id === BigInt(first.highWaterMark);
   return isPage || bytes.every((byte) => byte === 0) ? undefined : bytes;
+}
+
+/** Returns whether the file has only zeros from `start` on. */
+function isPadding(source: Source, start: number): boolean {
+  for (let at = start; at < source.size; at += CHUNK_SIZE)
+    if (oddByteOf(readAt(source, at, Math.min(CHUNK_SIZE, source.size - at))) !== -1) return false;
+  return true;
 }
