@@ -83,7 +83,7 @@ describe('WALs of real etcd 3.7', () => {
   test('reports a torn record before an intact one as lossy', async (t) => {
     const report = await verifyDirectory(withLog(t, 'wal/torn-tail-3.7.wal.gz'));
     assertLog(report, [
-      /^lossy wal\.torn: the last write is incomplete: .*; 1 intact records follow, which a server cuts off too/,
+      /^lossy wal\.torn: the last write is incomplete: .*, with the 1 intact record after it/,
       /^lossy log\.tail: the database applied entry 33, but the WAL ends at 32/,
     ]);
     assert.equal(report.findings[0]!.where.offset, 12216);

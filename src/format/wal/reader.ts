@@ -3,6 +3,7 @@
  * HardState and the snapshot records are kept, so memory use does not grow with the entries. `segment.ts` describes how
  * a segment can end. Source: etcd v3.6 server/storage/wal/wal.go.
  */
+import { plural } from '../../bytes/text/humanize.ts';
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { closing } from '../../bytes/closing.ts';
@@ -246,7 +247,7 @@ export class WalReader {
 
   #resume(tally: SegmentTally): void {
     const { offset, message } = tally.broken!.end;
-    this.#damage('wal.torn', `${message}, but intact records follow`, { file: this.#path, offset });
+    this.#damage('wal.torn', `${message}; later records are intact`, { file: this.#path, offset });
     tally.isCut = false;
     tally.broken = undefined;
   }
@@ -263,12 +264,12 @@ export class WalReader {
 
   /** Reports a torn last write, which is normal after a crash. Data is lost only if intact records follow. */
   #reportTorn({ offset, message }: SegmentEnd, intactAfter: number): void {
-    const rest = intactAfter > 0 ? `; ${intactAfter} intact records follow, which a server cuts off too` : '';
+    const rest = intactAfter > 0 ? `, with the ${plural(intactAfter, 'intact record')} after it` : '';
     this.#options.findings?.({
       code: 'wal.torn',
       severity: intactAfter > 0 ? 'lossy' : 'note',
       where: { file: this.#path, offset },
-      message: `the last write is incomplete: ${message}${rest}; a server cuts it off when it starts`,
+      message: `the last write is incomplete: ${message}; a server cuts it off when it starts${rest}`,
     });
   }
 
