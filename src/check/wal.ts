@@ -23,7 +23,7 @@ import { unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf, findStrayDirectory } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
-import { missingCommitted, scanWal } from '../member/wal-reading.ts';
+import { endsInFullSegment, missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { checkPosition } from './agreement/position.ts';
@@ -84,6 +84,12 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
   accountLog(wal.reader, bytes);
   const missing = missingCommitted(wal);
   if (missing) found('log.tail', 'lossy', missing);
+  if (endsInFullSegment(wal))
+    found(
+      'log.tail',
+      'note',
+      'the last segment is full, so a later one with newer writes is probably missing',
+    );
   const older = unsupportedVersionOf(state, wal);
   if (older !== undefined) {
     sink(olderVersionFinding(older, walDir));

@@ -110,7 +110,12 @@ export async function examineWal(files: readonly Segment[], pacer: Pacer): Promi
   return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!) };
 }
 
-/** etcd preallocates a segment, and trims it only when it begins the next one. */
+/** Returns whether the last segment is full and trimmed. etcd trims a segment only when it begins the next one. */
+export function endsInFullSegment({ reader }: EffectiveWal): boolean {
+  const { end, sizeBytes } = reader.summaries.at(-1)!;
+  return end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE;
+}
+
 function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
   const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
   const last = wal.spans().at(-1);
@@ -118,7 +123,7 @@ function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
   // etcd writes the first records of a segment before it gives the file its name.
   if (end.offset === 0) return 'has an empty last segment';
   if (sectors.overlaps(end.offset, END_PROBE_BYTES)) return 'is unreadable after its last entry';
-  if (end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE) return 'lacks its last segment';
+  if (endsInFullSegment(wal)) return 'lacks its last segment';
   const isCut = end.isTruncated || (end.verdict === 'torn' && sizeBytes < end.offset + END_PROBE_BYTES);
   return isCut && sizeBytes < SEGMENT_SIZE ? 'is truncated' : undefined;
 }

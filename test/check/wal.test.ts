@@ -9,7 +9,7 @@ import { SegmentReader } from '../../src/format/wal/segment.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { MEMBER, memberRow, metaRows, text } from '../store/database-builder.ts';
 import { scratch } from '../support/scratch.ts';
-import { SimulatedMember } from '../support/simulated-member.ts';
+import { SimulatedMember, walPath } from '../support/simulated-member.ts';
 import {
   assertLog,
   filesIn,
@@ -340,4 +340,14 @@ test('reports an empty last segment', async (t) => {
   const { directory, member } = plant(t);
   writeFileSync(join(member, 'wal', '0000000000000001-00000000000000ff.wal'), '');
   assertLog(await verifyDirectory(directory), [/^lossy wal\.torn: the last segment/]);
+});
+
+test('notes that a later segment is probably missing after a full one', async (t) => {
+  const member = await SimulatedMember.start(t);
+  for (let i = 0; i < 64; i++) member.append({ range: { key: new Uint8Array(1_000_000) } });
+  member.append({ range: {} });
+  const dataDir = await member.directory({ cuts: [member.lastIndex] });
+  rmSync(filesIn(walPath(dataDir)).paths.at(-1)!);
+  const { findings } = await verify(dataDir);
+  assert.match(findings.map(({ message }) => message).join(), /the last segment is full/);
 });

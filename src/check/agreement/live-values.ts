@@ -32,7 +32,7 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { MissingKeys } from './missing-keys.ts';
-import type { Access } from './restrictions.ts';
+import type { WriteAccess } from './restrictions.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import {
@@ -115,7 +115,7 @@ class LiveValues {
   /** The lowest revisions that guarded updates confirm, in ascending order. */
   #updates: number[] = [];
   /** The deletions of ranges that have been passed, except for the refused ones. */
-  readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: Access }> = [];
+  readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: WriteAccess }> = [];
   /** The missing leases of the records, each with the index of an entry that revokes it, or 0. */
   readonly #missingLeases = new Map<bigint, number>();
 
@@ -182,7 +182,7 @@ class LiveValues {
     if (replaces(op, this.#change().bytes)) this.#replaceBy(index, this.#input.accessOf(request, index));
   }
 
-  #replaceBy(index: number, access: Access): void {
+  #replaceBy(index: number, access: WriteAccess): void {
     if (access === 'allowed') this.#setObsolete(index);
     if (access === 'unknown')
       this.#subject.onAbsentWrite?.({ index, key: latin1(keyOfChange(this.#change())), needsRefusal: true });

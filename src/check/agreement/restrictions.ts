@@ -8,9 +8,9 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import type { Subject } from './subject.ts';
 
 /** The outcome of the checks for alarms and permissions. */
-export type Access = 'allowed' | 'refused' | 'unknown';
+export type WriteAccess = 'allowed' | 'refused' | 'unknown';
 
-export type AccessOf = (request: InternalRaftRequest, index: number) => Access;
+export type AccessOf = (request: InternalRaftRequest, index: number) => WriteAccess;
 
 /**
  * Returns a function that judges the request of an entry. The database shows the alarms and the permissions only after their
