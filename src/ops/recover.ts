@@ -173,6 +173,13 @@ export async function openRecovery(
       if (verdict === 'PARTIAL') yield* plan.affectedKeys(audit.guessedIndex);
       yield* audit.keys;
     }
+    // The planner checks only the databases that it may need.
+    const mentioned = recoveryInputs.databases.flatMap(({ name, damage, live }) =>
+      damage || !live ? name : [],
+    );
+    const unmentioned = audit.damaged.flatMap(({ name, damage }) =>
+      mentioned.includes(name) ? [] : `${name} is damaged: ${damage}`,
+    );
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
       laterPaths: recoveryInputs.namesBeyond(revision),
@@ -187,7 +194,7 @@ export async function openRecovery(
       origin: plan.origin,
       losses,
       affected: groupByUncertainty(affectedKeys()),
-      warnings: [...skipped, ...unreadable, ...plan.warnings],
+      warnings: [...skipped, ...unreadable, ...plan.warnings, ...unmentioned],
       backup: undefined,
       tookMs: 0,
     };

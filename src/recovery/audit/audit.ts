@@ -41,6 +41,8 @@ export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'd
   verdict: RecoveryVerdict;
   /** Number of live values that no checksum and no second copy cover. Undefined if the result has no proven source. */
   uncoveredCount: number | undefined;
+  /** The databases that are damaged by their own evidence. */
+  damaged: Array<{ name: string; damage: string }>;
   /** Whether the result is the state after a committed entry, so that a WAL can continue it. */
   isExact: boolean;
 }
@@ -68,6 +70,7 @@ export async function auditResult(
       keys: [],
       limits: [],
       uncoveredCount: undefined,
+      damaged: [],
       isExact: false,
     };
   using witnesses = await Witnesses.read(inputs, pacer);
@@ -123,6 +126,7 @@ async function auditClaim(
     doubt,
     guessedIndex,
     uncoveredCount,
+    damaged: setting.witnesses.databases.flatMap(({ name, damage }) => (damage ? { name, damage } : [])),
     isExact: isExact && isProven,
     source,
   };
@@ -139,7 +143,7 @@ function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSo
 function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
   const [first] = witnesses.wals;
   if (schemaTraitsOf(result.schema).usesV2Store && first && !showsV2Store(witnesses, result.index)) {
-    const message = `${first.member?.name ?? first.name} has no usable .snap file that its WAL continues, so any keys of the v2 API are lost`;
+    const message = `${first.member?.name ?? first.name} lacks a .snap file, or entries after it, so any keys of the v2 API may be lost`;
     losses.push({ kind: 'bucket', message });
   }
   for (const { name, wal, member } of witnesses.wals) {

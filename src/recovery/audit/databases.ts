@@ -132,7 +132,7 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
     // In one history, the result would have the later records of a database that is not ahead of it.
     const isForeign = relation ? relation === 'foreign' : later.length >= FOREIGN_RECORDS_MIN;
     for (const key of isMixed || isForeign ? different : later) keys.push({ key, doubt: 'conflict' });
-    if (!isMixed && !isForeign && isDoubtful && mayBeBranch(database, audit))
+    if (!isMixed && !isForeign && isDoubtful && mayBeBranch(database, audit, different.length < newest.size))
       for (const key of different) keys.push({ key, doubt: 'other-history' });
   }
 }
@@ -141,7 +141,11 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
  * Returns whether an older database may be of a later history. No WAL leads through it to the result, and it is damaged, or
  * its numbers do not fit: it is more revisions than entries behind the result, or only one of them looks restored.
  */
-function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase): boolean {
+function mayBeBranch(
+  database: DatabaseWitness,
+  { witnesses, result }: AuditCase,
+  sharesKey: boolean,
+): boolean {
   const { source, metas, revision, index, schema, damage } = database;
   const { databases, wals } = witnesses;
   const lastIndex = Math.max(
@@ -153,7 +157,7 @@ function mayBeBranch(database: DatabaseWitness, { witnesses, result }: AuditCase
     damage === undefined &&
     result.revision - revision <= lastIndex - index &&
     looksRestored(database) === looksRestored({ revision: result.revision, index: lastIndex });
-  if (fits || databases.every((other) => other.revision <= revision)) return false;
+  if (fits || (sharesKey && databases.every((other) => other.revision <= revision))) return false;
   const lastWrites = metas ? lastWritesOf(new BoltView(source), revision) : [];
   return !wals.some(
     ({ wal }) => wal.lastIndex >= result.index && leadsTo(wal, lastWrites, { index, term: schema?.term }),

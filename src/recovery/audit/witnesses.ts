@@ -142,8 +142,8 @@ async function examineDatabase(
   const scanned = damage || mayBeStale ? await scanLastPosition({ source, pageSize, pacer }) : undefined;
   if (mayBeStale && scanned!.revision > treeRevision!) damage ??= 'its records end before its compaction';
   const isOpen = !hasBothMetas || schema === undefined || treeRevision === undefined;
-  // The free pages of a restored database hold the consistent index of the cluster before. A backup has only one tree.
-  const isIndexHidden = (!schema || (!hasBothMetas && !digest)) && !member?.wal?.wal.isRestored;
+  // The root page of a damaged file can be stale. But the free pages of a restored member hold the index of the cluster before.
+  const isIndexHidden = (!schema || !hasBothMetas || hasBadDigest) && !member?.wal?.wal.isRestored;
   const scannedIndex = isIndexHidden ? scanned?.index : undefined;
   return {
     name: file.name,

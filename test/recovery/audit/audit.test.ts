@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -326,7 +328,7 @@ describe('with the data of etcd 3.4', () => {
   test('doubts the v2 store if no raft snapshot precedes the WAL', async (t) => {
     const member = await branch(t, 'a', 3);
     const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
-    await assertDoubted(/any keys of the v2 API are lost/, backup, await walOf(member, 5));
+    await assertDoubted(/any keys of the v2 API may be lost/, backup, await walOf(member, 5));
   });
 
   test('doubts a member beside a backup with a lease that no entry explains', async (t) => {
@@ -457,4 +459,21 @@ test('does not claim that a deletion is the last one without a WAL', async (t) =
     [verdict, limits],
     ['CONSISTENT', ['the point may be later, because the inputs have no WAL']],
   );
+});
+
+test('places a later backup with a stale root page by its other pages, and names its damage', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const earlier = await member.commit();
+  member.apply(grant(1n));
+  await member.commit();
+  member.apply(grant(2n));
+  const later = Buffer.from(sealed(await member.commit()));
+  const [from, to] = [earlier, later].map((bytes) => readMetas(new MemorySource(bytes)).live);
+  const { pageSize } = from!;
+  earlier.copy(later, to!.root * pageSize, from!.root * pageSize, (from!.root + 1) * pageSize);
+  later.writeBigUInt64LE(BigInt(to!.root), to!.root * pageSize);
+  const { verdict, losses, warnings } = await plan(fileOf(t, sealed(earlier)), fileOf(t, later));
+  assert.equal(verdict, 'PARTIAL');
+  assert.match(losses.map(({ message }) => message).join(), /reaches entry 16/);
+  assert.match(warnings.join(), /is damaged/);
 });
