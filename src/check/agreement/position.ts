@@ -4,6 +4,7 @@ import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { isOwnerRemoved } from '../../member/membership.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { compareMinor, parseVersion } from '../../store/versions.ts';
 import type { Subject } from './subject.ts';
 
 /** Returns whether the WAL belongs to a different cluster than the database, judging by the member ids in each. */
@@ -42,6 +43,10 @@ export function checkPosition({ schema, wal, sink }: Pick<Subject, 'schema' | 'w
   if (walTerm !== undefined && term !== undefined && walTerm !== term)
     report('log.tail', 'lossy', `${applied} of term ${term}, but in the WAL it has term ${walTerm}`);
 
+  const unset = findUnsetVersion({ schema, wal });
+  if (unset !== undefined)
+    report('agreement.state', 'lossy', `no entry of the WAL has set the cluster version ${unset}`);
+
   const nodeId = wal.reader.metadata?.nodeId ?? 0n;
   const owner = `the WAL belongs to member ${formatId(nodeId)}`;
   // etcd 3.4 does not keep bucket `members` up to date.
@@ -51,4 +56,18 @@ export function checkPosition({ schema, wal, sink }: Pick<Subject, 'schema' | 'w
   else if (isOwnerRemoved(wal, schema))
     report('schema.membership', 'note', `${owner}, which was removed from the cluster`);
   return isComparable;
+}
+
+/** Returns the cluster version of the database if it is above each one that the WAL sets. `migrate` only lowers it. */
+function findUnsetVersion({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): string | undefined {
+  const { clusterVersion, consistentIndex = 0 } = schema;
+  const events = wal.cluster.events.flatMap((event) =>
+    event.kind === 'version' && event.index >= Math.max(wal.firstIndex, wal.lastForcedIndex) ? event : [],
+  );
+  const isCovered = consistentIndex <= wal.lastIndex && events.some(({ index }) => index <= consistentIndex);
+  const isAbove = ({ version }: (typeof events)[number]): boolean => {
+    const [stored, set] = [clusterVersion, version].map((text) => parseVersion(text ?? ''));
+    return stored !== undefined && set !== undefined && compareMinor(stored, set) > 0;
+  };
+  return isCovered && events.every(isAbove) ? clusterVersion : undefined;
 }

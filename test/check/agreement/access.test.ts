@@ -152,3 +152,9 @@ test('reports a record whose lease differs in one bit from that of its put', asy
   member.apply(compact(member.revision));
   assert.match((await damageIn(member, 11)).join(), /"leased" at revision 5 differs from entry 12/);
 });
+
+test('reports a cluster version that is above the one in the WAL', async (t) => {
+  const member = await memberWithAccess(t);
+  member.backend.put('cluster', text('clusterVersion'), text('3.7.0'));
+  assert.deepEqual(await damageIn(member, 1), ['no entry of the WAL has set the cluster version 3.7.0']);
+});
