@@ -1,11 +1,10 @@
 /** Lists the databases and WAL segments of an input, which may be any part of a member. */
 import { basename, join } from 'node:path';
 import { BadSectors } from '../bytes/disk/bad-sectors.ts';
-import { isThere, listNames, isDirectory } from '../bytes/disk/directory.ts';
+import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { UsageError } from '../errors.ts';
 import { SNAP_DIRECTORY, kindOfPath } from '../format/datadir.ts';
-import { parseReceivedName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import { HEAD_SIZE, isDatabase, isSegment } from './file-type.ts';
@@ -34,15 +33,28 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   const segments = isThere(walDir) ? listSegments(walDir).segments : [];
   if (memberDir === undefined) return { databases: [], segments, walDir, snapDir: undefined };
   const snapDir = join(memberDir, SNAP_DIRECTORY);
-  const received = listNames(snapDir).flatMap((name) =>
-    parseReceivedName(name) === undefined ? [] : join(snapDir, name),
-  );
+  const received = listNames(snapDir)
+    .map((name) => join(snapDir, name))
+    .filter(isReceived);
   return {
     databases: [...(database === undefined ? [] : [database]), ...received],
     segments,
     walDir,
     snapDir,
   };
+}
+
+/** Returns whether a file is a database from a leader. An unfinished one can still show that the cluster got further. */
+function isReceived(path: string): boolean {
+  const kind = kindOfPath(path);
+  return (
+    kind === 'received-database' || (kind === 'receive-rest' && isFile(path) && isDatabase(headOf(path)))
+  );
+}
+
+function headOf(path: string): Uint8Array {
+  using source = openFile(path);
+  return readAt(new BadSectors().wrap(source), 0, Math.min(source.size, HEAD_SIZE));
 }
 
 /** Returns the copies that etcd has made of segments before it cut off their end. */
@@ -57,8 +69,7 @@ export function listRepairedSegments(walDir: string): Segment[] {
 
 /** Only its name tells where a segment belongs. */
 function assertNotSegment({ name, path }: OpenedInput): void {
-  using source = openFile(path);
-  const head = readAt(new BadSectors().wrap(source), 0, Math.min(source.size, HEAD_SIZE));
+  const head = headOf(path);
   if (isDatabase(head) || !isSegment(head)) return;
   throw new UsageError('kind.unknown', `${name} is a WAL segment without its name`, {
     hint: 'pass it as a file named SEQUENCE-INDEX.wal, or in a tar archive',
