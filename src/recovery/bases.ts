@@ -338,7 +338,12 @@ export async function findForeignWal({
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
     const isOnWal = (): boolean =>
-      leadsTo(wal, lastWritesOf(new BoltView(live.source), live.revision), { ...live, term: schema.term });
+      wals.some((one) =>
+        leadsTo(one.wal, lastWritesOf(new BoltView(live.source), live.revision), {
+          ...live,
+          term: schema.term,
+        }),
+      );
     if (!member && isRenumbered && !isOnWal() && (await database.check(pacer)))
       return differentHistories(name, wals[0]!.path);
     if (!isForeignWal({ schema, wal })) continue;
