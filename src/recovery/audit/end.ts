@@ -68,8 +68,13 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
   );
   const behind = intact.filter(({ wal }) => !reachedIds.includes(wal.reader.metadata?.nodeId));
-  // A WAL that nothing ties to the result may be of a later restore.
-  const tied = ends.filter((one) => !isProven || audit.ownWals.has(one));
+  const changes = wals.flatMap(({ wal }) =>
+    wal.cluster.events.flatMap(({ kind, index }) => (kind === 'change' ? index : [])),
+  );
+  const lastChange = Math.max(0, ...changes.filter((index) => index <= result.index));
+  // A WAL that nothing ties to the result may be of a later restore. One that ends before the last change of the members
+  // may be an old copy, because that change can have needed its vote.
+  const tied = ends.filter((one) => (!isProven || audit.ownWals.has(one)) && one.wal.lastIndex >= lastChange);
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
   else if (limits.length === 0 && isMajority(behind, result.schema))
@@ -78,12 +83,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     limits.push(
       `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`,
     );
-  else if (
-    wals.some(({ wal }) =>
-      wal.cluster.events.some(({ kind, index }) => kind === 'change' && index > result.index),
-    )
-  )
-    limits.push('the members were being changed');
+  else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
 }
 
 /** etcd takes a zeroed sector for a torn write, and cuts off all that follows. Records a loss if that was committed. */

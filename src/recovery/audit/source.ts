@@ -10,7 +10,7 @@ import { isForeignWal } from '../../check/agreement/position.ts';
 import { countWrites, flatten } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
-import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
@@ -299,7 +299,7 @@ async function replayAndCompare(
     (await MvccStore.open(rows, pacer)).pending?.finish();
     return await compare();
   }
-  const reapplied = findReappliedPut(links, source);
+  const reapplied = findReapplied(links, source);
   if (reapplied !== undefined) {
     const message = `etcd may have rejected entry ${reapplied}, because etcd 3.4 stores leases and alarms ahead of its consistent index`;
     audit.guessedIndex = reapplied;
@@ -369,27 +369,30 @@ async function isAuthRevisionConfirmed(
   return reached >= (schema.authRevision ?? 0);
 }
 
-/** Returns the index of a put that may succeed only because the source holds the effect of a later entry. */
-function findReappliedPut(
+/** Returns the index of a request that may succeed only because the source holds the effect of a later entry. */
+function findReapplied(
   links: readonly EntryLink[],
   { rows, schema, witness }: ProvenSource,
 ): number | undefined {
   if (!witness || schemaTraitsOf(schema).keepsBucketsCurrent) return undefined;
   /** The first put with each lease, or 0 once an entry has granted or revoked it. */
   const firstUses = new Map<bigint, number>();
-  let firstPut: number | undefined;
+  /** The first request that NOSPACE refuses, and the first one that CORRUPT refuses. */
+  const firstRefused = new Map<number, number>();
   let mayHaveAlarm = schema.alarms.length > 0;
   for (const entry of linkedEntries(links)) {
     const op = writeIn(entry);
-    for (const { requestPut: put } of op ? flatten(op) : []) {
-      if (put) firstPut ??= entry.index;
-      if (put && !firstUses.has(put.lease)) firstUses.set(put.lease, entry.index);
-    }
+    const puts = (op ? flatten(op) : []).flatMap(({ requestPut }) => requestPut ?? []);
+    for (const { lease } of puts) if (!firstUses.has(lease)) firstUses.set(lease, entry.index);
     const { leaseGrant, leaseRevoke, alarm } = requestIn(entry) ?? {};
+    const grows = puts.length > 0 || (leaseGrant && !rows.get('lease', leaseKey(leaseGrant.id)));
+    for (const type of [...(grows ? [ALARM_TYPE.nospace] : []), ...(grows || op ? [ALARM_TYPE.corrupt] : [])])
+      if (!firstRefused.has(type)) firstRefused.set(type, entry.index);
     const use = leaseGrant && firstUses.get(leaseGrant.id);
     if (use && rows.get('lease', leaseKey(leaseGrant.id))) return use;
     if (leaseGrant ?? leaseRevoke) firstUses.set((leaseGrant ?? leaseRevoke)!.id, 0);
-    if (alarm?.action === ALARM_ACTION.deactivate && !mayHaveAlarm && firstPut) return firstPut;
+    const refused = alarm?.action === ALARM_ACTION.deactivate && firstRefused.get(alarm.alarm);
+    if (refused && !mayHaveAlarm) return refused;
     mayHaveAlarm ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
   }
   return undefined;

@@ -6,6 +6,8 @@ import { describe, test, type TestContext } from 'node:test';
 import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { verify } from '../../../src/check/verify.ts';
+import { encodeMember } from '../../../src/format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
@@ -15,7 +17,7 @@ import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { filesIn } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
-import { sealed, text } from '../../store/database-builder.ts';
+import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { appendTo, copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -325,6 +327,18 @@ describe('with the data of etcd 3.4', () => {
     await assertDoubted(/may have rejected entry 16/, await member.directory({ database }));
   });
 
+  test('doubts a grant that only the end of an alarm lets pass', async (t) => {
+    const member = await branch(t, 'a', 3);
+    const alarm = (action: number): Request => ({
+      alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace },
+    });
+    member.apply(alarm(ALARM_ACTION.activate), remove('k0'));
+    const index = member.lastIndex;
+    member.apply(grant(7n), alarm(ALARM_ACTION.deactivate));
+    const database = await asOfEtcd34(member, index);
+    await assertDoubted(/may have rejected entry 18/, await member.directory({ database }));
+  });
+
   test('doubts the v2 store if no raft snapshot precedes the WAL', async (t) => {
     const member = await branch(t, 'a', 3);
     const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
@@ -476,4 +490,31 @@ test('places a later backup with a stale root page by its other pages, and names
   assert.equal(verdict, 'PARTIAL');
   assert.match(losses.map(({ message }) => message).join(), /reaches entry 16/);
   assert.match(warnings.join(), /is damaged/);
+});
+
+test('does not ignore a later database that the member was still receiving', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const dataDir = await member.directory();
+  member.apply(...puts(5));
+  writeFileSync(join(dataDir, 'member', 'snap', 'tmp123'), await member.commit());
+  const { verdict, revision } = await plan(dataDir);
+  assert.deepEqual([verdict, revision], ['PARTIAL', member.revision]);
+});
+
+test('does not count a WAL that ends before the last change of the members', async (t) => {
+  const voter = await branch(t, 'a', 3);
+  const addition = (id: bigint): Uint8Array =>
+    confChange.encode({
+      nodeId: id,
+      context: encodeMember({ ...MEMBER, id, peerUrls: [`http://10.0.0.${id}:2380`] }),
+    });
+  voter.applier.apply(voter.append(addition(7n), ENTRY_TYPE.confChange));
+  voter.apply(put('both'));
+  const second = await SimulatedMember.open(t, 7n, await voter.commit());
+  while (second.lastIndex < voter.lastIndex - 1) second.append(new Uint8Array());
+  second.append(put('both'));
+  const old = await second.directory({ firstIndex: voter.lastIndex, clusterId: MEMBER.id + 1n });
+  voter.applier.apply(voter.append(addition(8n), ENTRY_TYPE.confChange));
+  const { limits } = await plan(await voter.directory(), old);
+  assert.deepEqual(limits, ['the inputs hold the end of the WAL for 1 of 3 voters']);
 });
