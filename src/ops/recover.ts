@@ -15,7 +15,7 @@ import { listMemberFiles } from '../input/member-files.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
-import { type AffectedKey, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
+import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
@@ -171,7 +171,7 @@ export async function openRecovery(
     const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
     function* affectedKeys(): Generator<AffectedKey> {
       if (verdict === 'PARTIAL') yield* plan.affectedKeys(audit.guessedIndex);
-      yield* audit.keys;
+      yield* distinct(audit.keys);
     }
     // The planner checks only the databases that it may need.
     const mentioned = recoveryInputs.databases.flatMap(({ name, damage, live }) =>

@@ -44,6 +44,7 @@ import {
   v3RequestOf,
   writeOf,
   isInRange,
+  isOnlyWrite,
   canFail,
 } from './writes.ts';
 
@@ -232,6 +233,8 @@ class LiveValues {
           fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
     if (damage === 'zeros' || isFlipped || hasWrongLease) this.#set(ALTERED);
     if (write.isCertain) this.#set(CONTRADICTED);
+    else if (isOnlyWrite(put, write.op))
+      this.#subject.onAbsentWrite?.({ index: write.index, key: latin1(put.key), needsRefusal: false });
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)
       this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;

@@ -19,7 +19,7 @@ import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyTable } from '../../store/mvcc/key-table.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { Subject } from './subject.ts';
-import { flatten, isInRange, mustWrite, v3RequestOf, writeOf } from './writes.ts';
+import { flatten, isInRange, mustWrite, v3RequestOf, writeOf, isOnlyWrite } from './writes.ts';
 
 const RECORD_WORDS = 4;
 /** Number of different range deletions from which earlier entries are not checked. */
@@ -110,14 +110,6 @@ export class MissingKeys {
     }
     return grants;
   }
-}
-
-/** Returns whether an operation changes no key unless it applies `put`. */
-function isOnlyWrite(put: PutRequest, op: RequestOp): boolean {
-  const { success = [op], failure = [] } = op.requestTxn ?? {};
-  return (
-    success.some(({ requestPut }) => requestPut === put) && failure.every(({ requestRange }) => requestRange)
-  );
 }
 
 /** Returns how an operation makes sure that the key of a put exists, provided that its lease does. */

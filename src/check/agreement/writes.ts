@@ -232,3 +232,11 @@ export function fitsRecord(
 export function isInRange(key: Uint8Array, { from, to }: ScanRange): boolean {
   return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
 }
+
+/** Returns whether an operation changes no key unless it applies `put`. */
+export function isOnlyWrite(put: PutRequest, op: RequestOp): boolean {
+  const { success = [op], failure = [] } = op.requestTxn ?? {};
+  return (
+    success.some(({ requestPut }) => requestPut === put) && failure.every(({ requestRange }) => requestRange)
+  );
+}

@@ -6,7 +6,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
-import { put, remove } from '../../store/apply/state-machine.ts';
+import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
@@ -134,6 +134,32 @@ describe('for a key below the compaction', () => {
       for (const request of [...after, put('a'), put('b'), compact(6), put('c')])
         member.apply(signed(request));
       assert.equal((await plan(await member.directory({ firstIndex }))).verdict, verdict);
+    });
+  }
+});
+
+describe('for an update below the compaction that can have failed', () => {
+  const guard = { key: text('k1'), target: COMPARE_TARGET.value, value: text('v1') };
+  const updates: Record<string, Request> = {
+    'by its lease': put('k1', 'new', 7n),
+    'by a guard on the value': { txn: { compare: [guard], success: [{ requestPut: put('k1', 'new').put }] } },
+  };
+  for (const [name, update] of Object.entries(updates)) {
+    test(`names the key if only that update explains a revision, ${name}`, async (t) => {
+      const member = await SimulatedMember.start(t);
+      member.apply(grant(7n), ...puts(3));
+      const firstIndex = member.lastIndex;
+      const old = Uint8Array.from(member.backend.get('key', encodeRevision(3, 0))!);
+      member.apply(put('anchor'), update, compact(6));
+      member.backend.delete('key', encodeRevision(6, 0));
+      member.backend.put('key', encodeRevision(3, 0), old);
+      await member.commit();
+      member.apply({ authUserList: {} });
+      const { verdict, affected } = await plan(await member.directory({ firstIndex }));
+      const named = affected.flatMap(({ examples }) =>
+        examples.map(({ key }) => Buffer.from(key).toString()),
+      );
+      assert.deepEqual([verdict, named], ['PARTIAL', ['k1']]);
     });
   }
 });
