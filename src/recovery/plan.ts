@@ -85,14 +85,18 @@ export async function planRecovery(
     },
   );
   // An earlier result with losses ranks below the files that it was made from.
-  const applied = plan && schemaOfView(plan.rows, plan.base.path, () => {}).consistentIndex;
+  const { consistentIndex: applied, term = 0 } = plan
+    ? schemaOfView(plan.rows, plan.base.path, () => {})
+    : {};
   const reached = Math.max(
     applied ?? 0,
     ...wals.map(({ wal }) => (earlier?.origin!.isLossy ? 0 : wal.lastIndex)),
   );
   // A restore numbers the entries anew, so a higher index alone does not make it later.
+  // As in raft, a later term outranks the uncommitted entries of an earlier one.
+  const isReplaced = earlier && !earlier.origin!.isLossy && (earlier.live?.schema.term ?? term) < term;
   const isEarlierAhead =
-    earlier && indexOf(earlier) > reached && earlier.origin!.revision >= (plan?.revision ?? 0);
+    earlier && !isReplaced && indexOf(earlier) > reached && earlier.origin!.revision >= (plan?.revision ?? 0);
   const keepsPlan = plan !== undefined && (options.until !== undefined || !isEarlierAhead);
   const chosen = keepsPlan
     ? plan

@@ -518,3 +518,18 @@ test('does not count a WAL that ends before the last change of the members', asy
   const { limits } = await plan(await voter.directory(), old);
   assert.deepEqual(limits, ['the inputs hold the end of the WAL for 1 of 3 voters']);
 });
+
+test('does not prefer an earlier result whose tail a later leader has replaced', async (t) => {
+  const [deposed, current] = [await branch(t, 'a', 3), await branch(t, 'a', 3)];
+  const second = { ...MEMBER, id: 7n, peerUrls: ['http://10.0.0.7:2380'] };
+  const addition = confChange.encode({ nodeId: second.id, context: encodeMember(second) });
+  for (const member of [deposed, current])
+    member.applier.apply(member.append(addition, ENTRY_TYPE.confChange));
+  const commit = deposed.lastIndex;
+  for (const request of puts(5)) deposed.append(request);
+  const output = join(scratch(t), 'tail.db');
+  await recover([await deposed.directory({ commit })], { output, keepsTail: true }, plainContext());
+  current.term++;
+  current.apply(put('acknowledged'));
+  assert.equal((await plan(await current.directory(), output)).revision, current.revision);
+});
