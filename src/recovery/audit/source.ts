@@ -132,7 +132,7 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
     const found = isCompared && (await findContradiction(source, one, pacer, absentWrites.get(one)));
     if (!found) continue;
     losses.push({
-      kind: isTied ? 'unproven' : 'history',
+      kind: ownWals.has(one) ? 'unproven' : 'history',
       message: `${witness.name} contradicts ${one.name}: ${found.message}`,
     });
     if (found.where.key !== undefined) keys.push({ key: fromLatin1(found.where.key), doubt: 'conflict' });

@@ -149,7 +149,15 @@ function describeDifference({ state }: Result, { committed }: Moment): string {
 
 /** Compares the keys with the newest state that the inputs reach. Any one of their histories may be the target. */
 function judgePartial(recovery: Recovery, result: Result, moment: Moment): Fault | undefined {
-  const reaches = recovery.inputs.flatMap((input) => reachOf(input, moment.committed) ?? []);
+  const { committed } = moment;
+  const reaches = recovery.inputs.flatMap((input) => {
+    const reach = reachOf(input, committed);
+    // The readable pages of a damaged database can lead further than its WAL.
+    const isInBase = (entry: TrueEntry): boolean =>
+      committed.has(entry) && entry.state.revision === result.report.base.revision;
+    const salvaged = result.report.base.kind === 'salvaged records' && ancestorsOf(input.last).find(isInBase);
+    return reach && salvaged && salvaged.state.revision > reach.state.revision ? salvaged : (reach ?? []);
+  });
   const targets = reaches.filter(
     (entry) => !reaches.some(({ history, serial }) => history === entry.history && serial > entry.serial),
   );
