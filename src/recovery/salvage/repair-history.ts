@@ -123,7 +123,8 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     if (set.isCompacted(record)) view.isTombstone = true;
     else if (isOld && set.isDisputed(record)) record.doubt = 'conflict';
     // A stale or damaged page must not override a record that is known to have survived the compaction.
-    if (isOld && id !== -1 && !set.mayHaveStaleLeaf && !hasSurvived(record) && hasSurvived(newest[id]!)) {
+    const mayBeWrong = !set.mayHaveStaleLeaf && (record.origin.by !== 'WAL' || record.doubt !== undefined);
+    if (isOld && id !== -1 && mayBeWrong && !hasSurvived(record) && hasSurvived(newest[id]!)) {
       ids[at] = -1;
       continue;
     }
