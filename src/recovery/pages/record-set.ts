@@ -53,10 +53,10 @@ export class RecordSet {
   /** Adds the records of a tree's intact leaves. */
   addTree(
     tree: StateTree,
-    { records, holes, continuations, hasMisplacedPage = false }: TreeLeaves,
+    { records, holes, continuations, hasStalePage = false }: TreeLeaves,
     mayBeStale: boolean,
   ): void {
-    this.mayHaveStaleLeaf ||= hasMisplacedPage;
+    this.mayHaveStaleLeaf ||= hasStalePage;
     this.continuations = this.continuations.concat(continuations);
     const { revision, compactRevision, finishedRevision } = tree;
     const ranges = subtractRanges([{ first: 1, last: revision }], holes);

@@ -18,8 +18,8 @@ export interface TreeLeaves {
   continuations: Array<Pick<FoundRecord, 'main' | 'sub'>>;
   /** Whether a page was left to the page scan. It may hold only a part of one revision, which leaves no hole. */
   hasSkippedPage: boolean;
-  /** Whether a page does not fit its parent. If the parent is the stale one, the other leaves may be old too. */
-  hasMisplacedPage?: boolean;
+  /** Whether a page is of another commit. It may be a branch or a leaf that looks intact, so any leaf may be old. */
+  hasStalePage?: boolean;
   /** The pages of the intact leaves, with one byte per page. */
   usedPages: Uint8Array;
   /** The first damaged page. */
@@ -60,6 +60,7 @@ export async function readLeaves(
   const lostKey = new RecordView();
   let holeStart: number | undefined;
   let hasSkippedPage = false;
+  let hasStalePage = false;
   /** Adds a damaged page to the current hole. `key` is its first revision key according to its branch. */
   const addToHole = (key: Uint8Array | undefined, isLost: boolean): void => {
     hasSkippedPage = true;
@@ -97,7 +98,8 @@ export async function readLeaves(
     if (!isIntact) continue;
     const [first] = read.records;
     // A gap above the compaction shows that a stale branch has skipped leaves, which may have held older records too.
-    if (first && first.main > Math.max(previous, tree.compactRevision, 1) + 1) holeStart ??= previous + 1;
+    const isAfterGap = first && first.main > Math.max(previous, tree.compactRevision, 1) + 1;
+    if (isAfterGap && holeStart === undefined) [holeStart, hasStalePage] = [previous + 1, true];
     if (first && holeStart !== undefined) appendRange(holes, holeStart, first.main - Number(first.sub === 0));
     holeStart = undefined;
     if (!leaf.isInline) usedPages.fill(1, leaf.id, leaf.id + Math.ceil(leaf.usedSize / pageSize));
@@ -106,6 +108,6 @@ export async function readLeaves(
   if (holeStart !== undefined || tree.isOpenEnded)
     appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
   else if (records.length > 0) records.at(-1)!.isRevisionEnd = true;
-  const hasMisplacedPage = checker.misplacedPage !== undefined;
-  return { records, holes, continuations, hasSkippedPage, hasMisplacedPage, usedPages, damage };
+  hasStalePage ||= checker.misplacedPage !== undefined;
+  return { records, holes, continuations, hasSkippedPage, hasStalePage, usedPages, damage };
 }
