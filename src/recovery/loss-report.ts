@@ -1,6 +1,7 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
 import { latin1, fromLatin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
+import { damageBetween } from '../check/agreement/writes.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
@@ -144,11 +145,17 @@ function* uncertainKeys(
   { keys, newest, records, revision, lost, partial, contradictedRevision, isOpenEnded }: Salvaged,
   databases: ReadableInputs['databases'],
 ): Generator<AffectedKey> {
+  const contradicted = new Set(databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
+  // The record of a missing key may still exist, under a damaged name.
+  const missing = databases.flatMap(({ damage }) =>
+    damage?.code === 'agreement.state' && damage.where?.key !== undefined
+      ? [fromLatin1(damage.where.key)]
+      : [],
+  );
   const isContradicted = (id: number): boolean =>
+    contradicted.size > 0 &&
     newest[id]!.origin.by !== 'WAL' &&
-    databases.some(
-      ({ contradictedKeys }) => contradictedKeys.size > 0 && contradictedKeys.has(latin1(keys.keyOf(id))),
-    );
+    (contradicted.has(latin1(keys.keyOf(id))) || missing.some((key) => damageBetween(key, keys.keyOf(id))));
   for (const record of records.filter(({ doubt }) => DAMAGE_UNCERTAINTIES.includes(doubt)))
     yield { key: keyValue.decode(readRecord(record)).key, doubt: record.doubt!, revision: record.main };
   const lastHole = Math.max(lost.at(-1)?.last ?? 0, partial.at(-1)?.last ?? 0);

@@ -15,11 +15,13 @@ import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
 import type { RecoverReport } from '../../src/ops/recover-summary.ts';
 import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
+import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { filesIn } from '../check/directories.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
@@ -560,4 +562,16 @@ test('is not COMPLETE beside a backup that a folder holds under a skipped name',
     writeFileSync(join(folder, name), await backupOf(member));
     assert.equal((await run(t, [dataDir, folder])).verdict, 'CONSISTENT', name);
   }
+});
+
+test('names the damaged key that has replaced a missing one', async (t) => {
+  const member = await memberWith(t, put('other'), put('pod'), put('last'), compact(4));
+  const position = encodeRevision(3, 0);
+  const record = keyValue.decode(member.backend.get('key', position)!);
+  member.backend.put('key', position, keyValue.encode({ ...record, key: text('xod') }));
+  await member.commit();
+  member.apply({ authUserList: {} });
+  const { affected } = await recover([await member.directory({ firstIndex: 4 })], {}, plainContext());
+  const named = affected.flatMap(({ examples }) => examples.map(({ key }) => Buffer.from(key).toString()));
+  assert.ok(named.includes('xod'), named.join());
 });
