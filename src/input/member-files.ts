@@ -44,12 +44,19 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   };
 }
 
+/** Returns the databases in `snapDir` that etcd never uses, such as `db.bak`. */
+export function listUnusedDatabases(snapDir: string): string[] {
+  return listNames(snapDir)
+    .map((name) => join(snapDir, name))
+    .filter((path) => ['foreign', 'defrag-rest'].includes(kindOfPath(path)) && holdsDatabase(path));
+}
+
+const holdsDatabase = (path: string): boolean => isFile(path) && isDatabase(headOf(path));
+
 /** Returns whether a file is a database from a leader. An unfinished one can still show that the cluster got further. */
 function isReceived(path: string): boolean {
   const kind = kindOfPath(path);
-  return (
-    kind === 'received-database' || (kind === 'receive-rest' && isFile(path) && isDatabase(headOf(path)))
-  );
+  return kind === 'received-database' || (kind === 'receive-rest' && holdsDatabase(path));
 }
 
 function headOf(path: string): Uint8Array {

@@ -38,6 +38,8 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (tail) losses.push(tail);
   const gap = findGap(wals, audit);
   if (gap) later(gap);
+  for (const [path, revision] of witnesses.unused)
+    if (revision > result.revision) later(`${path} reaches revision ${revision}, and is not an input`);
   auditRepairs(wals, audit);
   for (const one of wals) {
     if (await isPlaced(one, audit, isProven)) continue;

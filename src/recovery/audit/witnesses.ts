@@ -10,7 +10,7 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { listMemberFiles, listRepairedSegments } from '../../input/member-files.ts';
+import { listMemberFiles, listRepairedSegments, listUnusedDatabases } from '../../input/member-files.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
@@ -62,6 +62,8 @@ export class Witnesses implements Disposable {
   /** Segments as they were before etcd repaired them, each on its own. */
   readonly repaired: Array<ExaminedWal & { name: string }> = [];
   readonly databases: DatabaseWitness[] = [];
+  /** The revisions of the databases that lie in a member's directory without being a part of it, by path. */
+  readonly unused = new Map<string, number>();
   /** One sentence for each input whose damage may hide any file. */
   readonly unreadable: string[] = [];
   readonly #files: FileSource[] = [];
@@ -97,6 +99,10 @@ export class Witnesses implements Disposable {
     }
     for (const segment of listRepairedSegments(walDir))
       this.repaired.push({ ...(await examineWal([segment], pacer)), name: segment.path });
+    for (const path of snapDir === undefined ? [] : listUnusedDatabases(snapDir)) {
+      using file = new FileSource(path);
+      this.unused.set(path, orUndefined(() => newestRevision(new BoltFile(file))) ?? 0);
+    }
     for (const path of databases) {
       this.#files.push(new FileSource(path));
       const database = await examineDatabase(this.#files.at(-1)!, member, pacer);

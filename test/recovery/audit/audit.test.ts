@@ -533,3 +533,13 @@ test('does not prefer an earlier result whose tail a later leader has replaced',
   current.apply(put('acknowledged'));
   assert.equal((await plan(await current.directory(), output)).revision, current.revision);
 });
+
+test('doubts a member only if a copy of a database in its directory is later', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const dataDir = await member.directory();
+  writeFileSync(`${databasePath(dataDir)}.bak`, await member.commit());
+  await assertProven(dataDir);
+  member.apply(put('later'));
+  writeFileSync(`${databasePath(dataDir)}.bak`, await member.commit());
+  await assertDoubted(/db.bak reaches revision 15/, dataDir);
+});
