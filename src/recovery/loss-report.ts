@@ -3,6 +3,7 @@ import { latin1, fromLatin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { damageBetween } from '../check/agreement/writes.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
+import { scanPuts } from '../state/last-position.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 import type { ReadableInputs } from './bases.ts';
@@ -82,6 +83,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       : [],
   );
   const disputed = await findDisputedKeys(result.rows, rival ? [rival.rows] : [], pacer);
+  const inGap = behindGap ? await findKeysInGap(result, inputs) : [];
   return {
     sources: await countSources(result, inputs),
     losses,
@@ -91,6 +93,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       yield* distinct(...unrebuilt.map((entries) => namedKeys(entries, 'not-applied')));
       if (salvaged) yield* distinct(absentKeys(salvaged, inputs));
       yield* disputed;
+      yield* distinct(inGap);
       if (rival)
         yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'conflict'));
       const isExact = !salvaged && base.losses.length === 0;
@@ -120,6 +123,21 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
         : []),
     ],
   };
+}
+
+/** Returns the keys that a damaged backup has written after the state from which the gap was crossed. */
+async function findKeysInGap(
+  { base, replay }: Attempt,
+  { databases, pacer }: ReadableInputs,
+): Promise<AffectedKey[]> {
+  const keys: AffectedKey[] = [];
+  for (const { lenient: source, pageSize } of databases.filter(({ member, damage }) => !member && damage))
+    await scanPuts({ source, pageSize, pacer }, ({ value }, revision) => {
+      if (revision > (replay?.revision ?? base.revision))
+        keys.push({ key: Uint8Array.from(keyValue.decode(value).key), doubt: 'conflict' });
+      return true;
+    });
+  return keys;
 }
 
 function describeGap({ after, missing }: BehindGap): Loss {
