@@ -9,7 +9,7 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type WalEntry } from '../../member/effective-wal.ts';
-import { readUsableSnaps } from '../../member/snap-reader.ts';
+import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Loss } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
@@ -154,7 +154,7 @@ function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
 
 /** Returns whether the files show the whole v2 store: a raft snapshot or the empty store, and all entries since. */
 function showsV2Store({ members, wals }: Witnesses, upTo: number): boolean {
-  const snaps = members.flatMap(({ snapDir }) => readUsableSnaps(snapDir, { warn() {} }).snaps);
+  const snaps = members.flatMap(({ snapDir }) => readSnapDirectory(snapDir).snaps);
   const start = Math.max(0, ...snaps.map(({ store, index }) => (store ? index : 0)));
   return lastWithoutGap(wals, start) >= Math.min(upTo, Math.max(...wals.map(({ wal }) => wal.lastIndex)));
 }
