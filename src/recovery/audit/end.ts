@@ -3,6 +3,7 @@ import { listNames } from '../../bytes/disk/directory.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
+import { kindOfPath } from '../../format/datadir.ts';
 import { parseSnapName, parseReceivedName } from '../../format/snap/file.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
@@ -197,7 +198,9 @@ function findEndLoss(
     (database) => member !== undefined && database.member === member,
   );
   if (endLoss !== undefined) return endLoss;
-  if (databases.some(({ index, damage }) => (damage === undefined || !isProven) && index > wal.lastIndex))
+  // A member receives a database before its WAL records that.
+  const installed = databases.filter(({ name }) => kindOfPath(name) === 'database');
+  if (installed.some(({ index, damage }) => (damage === undefined || !isProven) && index > wal.lastIndex))
     return 'ends before its database';
   const isRestIntact =
     !isDamaged && databases.length > 0 && databases.every(({ damage }) => damage === undefined);

@@ -339,6 +339,14 @@ describe('with the data of etcd 3.4', () => {
     await assertDoubted(/may have rejected entry 18/, await member.directory({ database }));
   });
 
+  test('recovers a member that has lost its snap directory', async (t) => {
+    const member = await branch(t, 'a', 3);
+    const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
+    const dataDir = await member.directory();
+    rmSync(join(dataDir, 'member', 'snap'), { recursive: true });
+    assert.equal((await plan(dataDir, backup)).verdict, 'COMPLETE');
+  });
+
   test('doubts the v2 store if no raft snapshot precedes the WAL', async (t) => {
     const member = await branch(t, 'a', 3);
     const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
@@ -498,7 +506,7 @@ test('does not ignore a later database that the member was still receiving', asy
   member.apply(...puts(5));
   writeFileSync(join(dataDir, 'member', 'snap', 'tmp123'), await member.commit());
   const { verdict, revision } = await plan(dataDir);
-  assert.deepEqual([verdict, revision], ['PARTIAL', member.revision]);
+  assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision]);
 });
 
 test('does not count a WAL that ends before the last change of the members', async (t) => {
