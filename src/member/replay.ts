@@ -93,6 +93,8 @@ interface EntriesOptions extends Omit<ReplayOptions, 'commit' | 'upTo'> {
   keepsHistory?: boolean | undefined;
   /** Rejects a transaction whose read fails, as a running member does, in every version. */
   keepsTxnReads?: boolean | undefined;
+  /** Returns the version whose rules apply to an entry, if that is not `version`. */
+  versionAt?: ((index: number) => Version | undefined) | undefined;
   /** Receives the error of an entry that does not decode, which then ends the replay. By default it is thrown. */
   onMalformed?: (error: CorruptError, index: number) => void;
 }
@@ -103,8 +105,7 @@ export async function replayEntries(
   select: (applier: Applier) => Iterable<WalEntry>,
   options: EntriesOptions,
 ): Promise<Omit<Replay, 'lastIndex'>> {
-  const { version, indexed, keepsHistory, keepsTxnReads, onMalformed, pacer } = options;
-  const rules = { ...REPLAY_RULES[version], ...(keepsTxnReads && { dropsTxnReads: false }) };
+  const { version, indexed, keepsHistory, keepsTxnReads, versionAt, onMalformed, pacer } = options;
   const keys = indexed ? new MvccStore(backend, indexed) : await MvccStore.open(backend, pacer);
   if (!keepsHistory) while (keys.pending?.step()) await pacer.yieldIfDue();
   const applier = new Applier(backend, keys, options);
@@ -116,6 +117,8 @@ export async function replayEntries(
   const disputed: RejectedEntry[] = [];
   for (const entry of select(applier)) {
     const { index, at } = entry;
+    const usual = REPLAY_RULES[versionAt?.(index) ?? version];
+    const rules = keepsTxnReads ? { ...usual, dropsTxnReads: false } : usual;
     try {
       const { what, rejection, bypassed, isDisputed, compaction } = applier.apply(entry, at, rules);
       if (!keepsHistory) compaction?.finish();

@@ -29,7 +29,7 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
-import type { Version } from '../../store/versions.ts';
+import { knownVersion, type Version } from '../../store/versions.ts';
 import { type AuditCase, findContradiction, ACCOUNT_WRITES } from './case.ts';
 import { GuardCheck } from './guards.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
@@ -413,6 +413,24 @@ async function isRejectionConfirmed(source: ProvenSource, audit: AuditCase): Pro
   return false;
 }
 
+/** Returns the cluster version by index. Before an upgrade, the older etcd has applied the entries with its own rules. */
+function versionsOf(
+  links: readonly EntryLink[],
+  { schema }: PlacedState,
+): (index: number) => Version | undefined {
+  const changes = links.flatMap(({ owner, after, upTo }) =>
+    owner.wal.cluster.events.flatMap((event) =>
+      event.kind === 'version' && after < event.index && event.index <= upTo ? event : [],
+    ),
+  );
+  const stored = schema.consistentIndex ? schema.clusterVersion : undefined;
+  const last = changes.at(-1)?.index ?? 0;
+  return (index) =>
+    index < last
+      ? knownVersion(changes.findLast((one) => one.index <= index)?.version ?? stored ?? '')
+      : undefined;
+}
+
 /** Returns undefined if an entry does not decode. */
 export async function replayLinks(
   links: readonly EntryLink[],
@@ -428,6 +446,7 @@ export async function replayLinks(
     hasTerm: false,
     keepsHistory,
     keepsTxnReads,
+    versionAt: claim.targetVersion ? undefined : versionsOf(links, source),
     passwordCost: THROWAWAY_PASSWORD_COST,
     pacer,
   };

@@ -551,3 +551,10 @@ test('doubts a member only if a copy of a database in its directory is later', a
   writeFileSync(`${databasePath(dataDir)}.bak`, await member.commit());
   await assertDoubted(/db.bak reaches revision 15/, dataDir);
 });
+
+test('doubts a transaction that etcd may have applied before an upgrade', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const success = [{ requestPut: put('maybe').put }, { requestRange: { key: text('k0'), revision: 3n } }];
+  member.apply(compact(8), { txn: { success } }, { clusterVersionSet: { ver: '3.7.0' } });
+  await assertDoubted(/may have applied or rejected 1 request/, await walOf(member));
+});
