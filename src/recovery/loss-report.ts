@@ -93,7 +93,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       yield* distinct(...unrebuilt.map((entries) => namedKeys(entries, 'not-applied')));
       if (salvaged) yield* distinct(absentKeys(salvaged, inputs));
       yield* disputed;
-      yield* distinct(inGap);
+      yield* inGap;
       if (rival)
         yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'conflict'));
       const isExact = !salvaged && base.losses.length === 0;
@@ -130,14 +130,13 @@ async function findKeysInGap(
   { base, replay }: Attempt,
   { databases, pacer }: ReadableInputs,
 ): Promise<AffectedKey[]> {
-  const keys: AffectedKey[] = [];
+  const keys = new Set<string>();
   for (const { lenient: source, pageSize } of databases.filter(({ member, damage }) => !member && damage))
     await scanPuts({ source, pageSize, pacer }, ({ value }, revision) => {
-      if (revision > (replay?.revision ?? base.revision))
-        keys.push({ key: Uint8Array.from(keyValue.decode(value).key), doubt: 'conflict' });
+      if (revision > (replay?.revision ?? base.revision)) keys.add(latin1(keyValue.decode(value).key));
       return true;
     });
-  return keys;
+  return Array.from(keys, (key) => ({ key: fromLatin1(key), doubt: 'conflict' }));
 }
 
 function describeGap({ after, missing }: BehindGap): Loss {

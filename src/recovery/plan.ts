@@ -92,9 +92,9 @@ export async function planRecovery(
     applied ?? 0,
     ...wals.map(({ wal }) => (earlier?.origin!.isLossy ? 0 : wal.lastIndex)),
   );
-  // A restore numbers the entries anew, so a higher index alone does not make it later.
   // As in raft, a later term outranks the uncommitted entries of an earlier one.
   const isReplaced = earlier && !earlier.origin!.isLossy && (earlier.live?.schema.term ?? term) < term;
+  // A restore numbers the entries anew, so a higher index alone does not make it later.
   const isEarlierAhead =
     earlier && !isReplaced && indexOf(earlier) > reached && earlier.origin!.revision >= (plan?.revision ?? 0);
   const keepsPlan = plan !== undefined && (options.until !== undefined || !isEarlierAhead);

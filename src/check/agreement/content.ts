@@ -62,7 +62,8 @@ export async function alignmentInputOf(subject: Subject): Promise<AlignmentInput
   const after = wal.lastForcedIndex;
   const revisions = new RevisionReader(rows);
   const revision = findNewestRevision(rows, floor);
-  const [newest] = revision > floor ? revisions.changesAt(revision) : [];
+  // Finding the lease takes a pass over the database, which only a WAL with a revocation needs.
+  const [newest] = revision > floor && wal.cluster.lastAccessEntry > 0 ? revisions.changesAt(revision) : [];
   const deletedKey = newest?.isTombstone ? Uint8Array.from(keyOfChange(newest)) : undefined;
   return {
     wal,

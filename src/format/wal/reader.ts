@@ -3,10 +3,10 @@
  * HardState and the snapshot records are kept, so memory use does not grow with the entries. `segment.ts` describes how
  * a segment can end. Source: etcd v3.6 server/storage/wal/wal.go.
  */
-import { plural } from '../../bytes/text/humanize.ts';
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { closing } from '../../bytes/closing.ts';
+import { plural } from '../../bytes/text/humanize.ts';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import { openFile, type Source } from '../../bytes/disk/source.ts';
 import { CorruptError, type ErrorCode, type FindingSink, type Where } from '../../errors.ts';

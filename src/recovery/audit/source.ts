@@ -378,7 +378,7 @@ function findReapplied(
   /** The first put with each lease, or 0 once an entry has granted or revoked it. */
   const firstUses = new Map<bigint, number>();
   /** The first request that NOSPACE refuses, and the first one that CORRUPT refuses. */
-  const firstRefused = new Map<number, number>();
+  const firstRefused: Partial<Record<number, number>> = {};
   let mayHaveAlarm = schema.alarms.length > 0;
   for (const entry of linkedEntries(links)) {
     const op = writeIn(entry);
@@ -386,12 +386,12 @@ function findReapplied(
     for (const { lease } of puts) if (!firstUses.has(lease)) firstUses.set(lease, entry.index);
     const { leaseGrant, leaseRevoke, alarm } = requestIn(entry) ?? {};
     const grows = puts.length > 0 || (leaseGrant && !rows.get('lease', leaseKey(leaseGrant.id)));
-    for (const type of [...(grows ? [ALARM_TYPE.nospace] : []), ...(grows || op ? [ALARM_TYPE.corrupt] : [])])
-      if (!firstRefused.has(type)) firstRefused.set(type, entry.index);
+    if (grows) firstRefused[ALARM_TYPE.nospace] ??= entry.index;
+    if (grows || op) firstRefused[ALARM_TYPE.corrupt] ??= entry.index;
     const use = leaseGrant && firstUses.get(leaseGrant.id);
     if (use && rows.get('lease', leaseKey(leaseGrant.id))) return use;
     if (leaseGrant ?? leaseRevoke) firstUses.set((leaseGrant ?? leaseRevoke)!.id, 0);
-    const refused = alarm?.action === ALARM_ACTION.deactivate && firstRefused.get(alarm.alarm);
+    const refused = alarm?.action === ALARM_ACTION.deactivate && firstRefused[alarm.alarm];
     if (refused && !mayHaveAlarm) return refused;
     mayHaveAlarm ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
   }
