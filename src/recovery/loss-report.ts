@@ -59,6 +59,11 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
     losses.push({ kind: 'later-writes', message });
   }
   if (behindGap) losses.push(describeGap(behindGap));
+  if (behindGap?.after === 0 && base.kind === 'empty database' && wal.termAt(1) !== undefined) {
+    const message =
+      'the member was probably restored, and the keys of that backup are missing; add it to the inputs';
+    losses.push({ kind: 'compacted-keys', message });
+  }
   const altered = databases.find(
     ({ name, digest }) =>
       digest === 'wrong' &&

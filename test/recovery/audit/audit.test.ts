@@ -8,7 +8,7 @@ import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
@@ -557,4 +557,16 @@ test('doubts a transaction that etcd may have applied before an upgrade', async 
   const success = [{ requestPut: put('maybe').put }, { requestRange: { key: text('k0'), revision: 3n } }];
   member.apply(compact(8), { txn: { success } }, { clusterVersionSet: { ver: '3.7.0' } });
   await assertDoubted(/may have applied or rejected 1 request/, await walOf(member));
+});
+
+test('says that the keys of the backup are missing if a restored member has lost its database', async (t) => {
+  const dataDir = join(scratch(t), 'restored');
+  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir } }, plainContext());
+  appendTo(dataDir, (writer) => {
+    const data = internalRaftRequest.encode({ header: { id: 1n }, ...put('later') });
+    writer.entry({ index: 2, term: 2, type: ENTRY_TYPE.normal, data });
+    writer.state({ term: 2, vote: 0n, commit: 2 });
+  });
+  rmSync(databasePath(dataDir));
+  await assertDoubted(/the keys of that backup are missing/, dataDir);
 });
