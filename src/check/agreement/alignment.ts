@@ -86,8 +86,11 @@ interface Write {
 
 const isClean = ({ differences }: Alignment): boolean => differences.length === 0;
 
-/** Returns the cheapest alignment. Throws `CorruptError` for a record or entry that does not decode. */
-export async function align(input: AlignmentInput): Promise<Alignment> {
+/**
+ * Returns the cheapest alignment, and passes each write that it reads to `onWrite`. Throws `CorruptError` for a record or
+ * entry that does not decode.
+ */
+export async function align(input: AlignmentInput, onWrite?: (op: RequestOp) => void): Promise<Alignment> {
   const { wal, revision, floor, floorIndex, pacer } = input;
   let alignments: Alignment[] = [
     { low: revision, high: revision, cost: 0, differences: [], newestIndex: undefined, aheadCount: 0 },
@@ -101,6 +104,7 @@ export async function align(input: AlignmentInput): Promise<Alignment> {
     const request = v3RequestOf(entry);
     const op = writeOf(request);
     if (!op) continue;
+    onWrite?.(op);
     const isCertain =
       index <= input.consistentIndex && mustWrite(op) && input.accessOf(request!, index) === 'allowed';
     // A revocation matches any tombstone. If it took the newest one by mistake, it would hide the lost writes before it.

@@ -14,6 +14,7 @@ import {
   type Difference,
   DIFFERENCES_MAX,
 } from './alignment.ts';
+import { KeptParts } from './kept-parts.ts';
 import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
 import { restrictionsOf } from './restrictions.ts';
 import { changeOf, keyOfChange, RevisionReader } from './revisions.ts';
@@ -37,7 +38,8 @@ const AHEAD_HINT =
  * `CorruptError` for a record or entry that does not decode.
  */
 export async function compareContent(subject: Subject, input: AlignmentInput): Promise<Coverage> {
-  const atIndex = await align(input);
+  const kept = new KeptParts();
+  const atIndex = await align(input, (op) => kept.add(op));
   const ahead = await alignAhead(input, atIndex);
   const best = ahead ?? atIndex;
   // An entry whose CRC cannot be checked may be the damaged side.
@@ -49,6 +51,7 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
   if (atEnd) findings.push(atEnd);
   for (const { key, ...finding } of findings)
     subject.sink({ ...finding, where: { file: subject.file, ...(key && { key: latin1(key) }) } });
+  if (findings.length === 0) await kept.check(subject, input, best.low);
   return { revisionCount: input.revision - input.floor, comparedCount: input.revision - best.low };
 }
 

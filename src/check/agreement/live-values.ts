@@ -262,7 +262,8 @@ class LiveValues {
       const suspect = this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT]!;
       const isCovered =
         this.#has(ALTERED) || revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
-      if (this.#has(CONTRADICTED) || (isCovered && !this.#has(INHERITED))) this.#reportValue(suspect);
+      const mayPrecedeWal = this.#has(INHERITED) && !this.#input.isComplete;
+      if (this.#has(CONTRADICTED) || (isCovered && !mayPrecedeWal)) this.#reportValue(suspect);
     });
     const { file, sink } = this.#subject;
     for (const [key, index] of this.#missing.missing()) {
