@@ -39,7 +39,12 @@ export async function auditValues(
   // A WAL that ends before the source cannot be tied to it by its last entry, but still holds a copy of its writes.
   const spans = audit.witnesses.wals
     .filter((one) => audit.ownWals.has(one) || one.wal.lastIndex < source.index)
-    .flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
+    .flatMap(({ wal, isDamaged }) =>
+      wal
+        .spans()
+        .map((span, i) => ({ ...span, followsDamage: isDamaged && i > 0 }))
+        .filter(isCertainSpan),
+    );
   const written = await digestsOfPuts(spans, pacer);
   const range = {
     from: encodeRevision(confirmedRevision + 1, 0),
@@ -97,7 +102,7 @@ interface UnmatchedRecord {
  */
 async function findAltered(
   unmatched: readonly UnmatchedRecord[],
-  span: EntrySpan,
+  span: EntrySpan & { followsDamage: boolean },
   source: ProvenSource,
   pacer: Pacer,
 ): Promise<Set<string>> {
@@ -135,12 +140,14 @@ async function findAltered(
       const isDamaged =
         name === record.key &&
         isDistinctive &&
-        (damageBetween(put.value, value) || hasStalePage(put.value, value));
+        (damageBetween(put.value, value) || hasStaleSector(put.value, value));
       if (isDamaged) resembling.add(name);
       const isInSpan = (first < record.revision || isCertain) && record.revision <= last;
-      const fits =
-        isDistinctive && fitsRecord(write, { lease, createRevision, modRevision: record.revision });
-      if (name === record.key && (isInSpan || (fits && isDamaged))) altered.add(name);
+      const isPossible = fitsRecord(write, { lease, createRevision, modRevision: record.revision });
+      const fits = isDistinctive && isPossible;
+      // Only a lost entry could show that this put has failed, and that the record is older.
+      const mayBeFirstWrite = span.followsDamage && isPossible && record.revision <= last;
+      if (name === record.key && (isInSpan || (fits && isDamaged) || mayBeFirstWrite)) altered.add(name);
       if (name !== record.key && (isInSpan || fits) && damageBetween(put.key, key))
         renamed.set(name, record.key);
     }
@@ -207,9 +214,10 @@ function hasZeroPages(value: Uint8Array): boolean {
   return false;
 }
 
-/** Returns whether a value of several pages begins like the written one, and then differs for a sector or to its end. */
-function hasStalePage(written: Uint8Array, stored: Uint8Array): boolean {
-  const first = stored.length > PAGE_SIZE ? written.findIndex((byte, i) => byte !== stored[i]) : -1;
+/** Returns whether a value begins like the written one, and then differs for half a sector, or up to the end of its last page. */
+function hasStaleSector(written: Uint8Array, stored: Uint8Array): boolean {
+  const first = written.findIndex((byte, i) => byte !== stored[i]);
   const last = written.findLastIndex((byte, i) => byte !== stored[i]);
-  return first >= DISTINCTIVE_BYTES && (last - first >= SECTOR_SIZE / 2 || last === stored.length - 1);
+  const endsInStalePage = stored.length > PAGE_SIZE && last === stored.length - 1;
+  return first >= DISTINCTIVE_BYTES && (last - first >= SECTOR_SIZE / 2 || endsInStalePage);
 }

@@ -151,6 +151,13 @@ async function examineDatabase(
   // The root page of a damaged file can be stale. But the free pages of a restored member hold the index of the cluster before.
   const isIndexHidden = (!schema || !hasBothMetas || hasBadDigest) && !member?.wal?.wal.isRestored;
   const scannedIndex = isIndexHidden ? scanned?.index : undefined;
+  // In a history without a restore, each revision has an entry. A higher one in a damaged tree is part of the damage.
+  const isImpossible =
+    !isTreeIntact &&
+    member?.wal?.wal.whyIncomplete === undefined &&
+    treeRevision! >
+      EMPTY_STORE_REVISION +
+        Math.max(member?.wal?.wal.lastIndex ?? Infinity, schema?.consistentIndex ?? Infinity);
   return {
     name: file.name,
     member,
@@ -163,7 +170,11 @@ async function examineDatabase(
     isOpen,
     schema,
     origin: schema && !member?.wal?.wal.isRestored ? originOf(schema, treeRevision) : undefined,
-    revision: Math.max(EMPTY_STORE_REVISION, treeRevision ?? 0, damage ? scanned!.revision : 0),
+    revision: Math.max(
+      EMPTY_STORE_REVISION,
+      isImpossible ? 0 : (treeRevision ?? 0),
+      damage ? scanned!.revision : 0,
+    ),
     index: Math.max(schema?.consistentIndex ?? 0, scannedIndex ?? 0),
   };
 }

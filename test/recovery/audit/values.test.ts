@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { keyValue } from '../../../src/format/proto/mvccpb.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { recover } from '../../../src/ops/recover.ts';
+import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { text } from '../../store/database-builder.ts';
+import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { compact, puts, swap } from '../../support/workloads.ts';
+
+const verdictOf = async (dataDir: string): Promise<string> =>
+  (await recover([dataDir], {}, plainContext())).verdict;
+
+/** Returns a member that has stored `stored` for a guarded update to `written`, and the index of that update. */
+async function updated(t: TestContext, written: string, stored: string): Promise<[SimulatedMember, number]> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3), put('before', 'the preceding entry'), swap('k0', written, 2));
+  const [position, index] = [encodeRevision(member.revision, 0), member.lastIndex];
+  member.apply(put('after'), put('later'));
+  const record = keyValue.decode(member.backend.get('key', position)!);
+  member.backend.put('key', position, keyValue.encode({ ...record, value: text(stored) }));
+  await member.commit();
+  member.apply(put('last', 'commit'));
+  return [member, index];
+}
+
+for (const [stored, verdict] of Object.entries({ right: 'COMPLETE', wrong: 'PARTIAL' })) {
+  test(`is ${verdict} with a ${stored} value whose entry follows a damaged one`, async (t) => {
+    const [member] = await updated(t, 'right', stored);
+    const dataDir = await member.directory();
+    const segment = join(walPath(dataDir), readdirSync(walPath(dataDir))[0]!);
+    const bytes = readFileSync(segment);
+    bytes[bytes.indexOf('the preceding entry')]! ^= 1;
+    writeFileSync(segment, bytes);
+    assert.equal(await verdictOf(dataDir), verdict);
+  });
+}
+
+test('finds a stale sector in a value whose entry is the first of the WAL', async (t) => {
+  const [member, index] = await updated(
+    t,
+    'a'.repeat(800),
+    'b'.repeat(512).padStart(612, 'a').padEnd(800, 'a'),
+  );
+  assert.equal(await verdictOf(await member.directory({ firstIndex: index })), 'PARTIAL');
+});
+
+test('does not take a flipped compaction mark for later writes', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(5), ...puts(5), compact(4), put('more'));
+  await member.commit();
+  member.apply(put('last'));
+  const dataDir = await member.directory();
+  const bytes = readFileSync(databasePath(dataDir));
+  const mark = 'finishedCompactRev';
+  for (let at = bytes.indexOf(mark); at >= 0; at = bytes.indexOf(mark, at + 1))
+    bytes[at + mark.length + 1]! ^= 8;
+  writeFileSync(databasePath(dataDir), bytes);
+  const { verdict, losses } = await recover([dataDir], {}, plainContext());
+  assert.deepEqual([verdict, losses], ['COMPLETE', []]);
+});
