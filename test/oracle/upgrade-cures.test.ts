@@ -158,7 +158,9 @@ test('no server keeps running on the directory of a removed member', { skip }, a
   const id = /^([0-9a-f]+), started, c,/m.exec(list)![1]!;
   // Its peers must have been connected for five seconds.
   await delay(6000);
-  await ask(servers[0]!, ['member', 'remove', id]);
+  // A follower can be cut off before it learns that its removal is committed. Only the leader accepts this command.
+  await Promise.any(servers.map((server) => ask(server, ['move-leader', id])));
+  await ask(servers[2]!, ['member', 'remove', id]);
   await delay(3000);
   await servers[2]!.stop();
   const { findings } = await verdictOn(members[2]!.dataDir, '3.7');
