@@ -1,6 +1,6 @@
 /**
- * Checks the records of puts with `ignore_value` or `ignore_lease`. Such an entry does not hold the part that it keeps,
- * but the previous record of the key does. Memory and time are only spent if the WAL has such a put.
+ * Checks the records of puts with `ignore_value` or `ignore_lease`. The entry lacks the part that it keeps,
+ * but the previous record of the key has it. Memory and time are only spent if the WAL has such a put.
  */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';

@@ -1,6 +1,5 @@
 /** Reads the records of bucket `key` by revision, for a caller that moves from the newest revision to older ones. */
 import type { BackendView } from '../../store/backend/backend.ts';
-import { joinLease } from '../../store/mvcc/key-value.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
 
@@ -21,7 +20,7 @@ export interface StoredChange {
 /** Returns the change that `record` has decoded from `bytes`. */
 export function changeOf(record: RecordView, bytes: Uint8Array): StoredChange {
   const { keyStart, keyEnd, valueStart, valueEnd, isTombstone } = record;
-  const lease = record.hasLease ? joinLease(record.leaseLow, record.leaseHigh) : 0n;
+  const lease = record.hasLease ? record.lease : 0n;
   return { bytes, keyStart, keyEnd, valueStart, valueEnd, isTombstone, lease };
 }
 

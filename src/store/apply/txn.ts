@@ -22,7 +22,8 @@ import {
   type TxnRequest,
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
-import { joinLease, valueOf, viewKeyValue } from '../mvcc/key-value.ts';
+import { valueOf, viewKeyValue } from '../mvcc/key-value.ts';
+import { joinLease } from '../mvcc/record.ts';
 import { assertAmong, type MvccStore, rangeOf, scanOf } from '../mvcc/store.ts';
 import type { Head, Stored } from '../mvcc/stored-cache.ts';
 import type { Leases } from './leases.ts';

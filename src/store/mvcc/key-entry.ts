@@ -1,6 +1,6 @@
 /** The summary of one key, and its packed layout in memory and in the spill file. */
 import { latin1 } from '../../bytes/memory/order.ts';
-import { joinLease } from './key-value.ts';
+import { joinLease } from './record.ts';
 import { TOMBSTONE } from './older-revisions.ts';
 
 export interface KeyEntry {

@@ -9,7 +9,7 @@
 import { KeyArena } from './key-arena.ts';
 import { hashOf, secretFactors } from './key-hash.ts';
 import { type KeysToSort, sortKeys } from './key-order.ts';
-import { joinLease } from './key-value.ts';
+import { joinLease } from './record.ts';
 import { type DroppedSink, OlderRevisions, TOMBSTONE } from './older-revisions.ts';
 import { type CompareKey, SortedKeys } from './sorted-keys.ts';
 

@@ -138,8 +138,3 @@ export function withoutValue(bytes: Uint8Array): Uint8Array {
   rest.set(bytes.subarray(valueEnd), fieldStart);
   return rest;
 }
-
-/** Combines two 32-bit words into a lease id. */
-export function joinLease(low: number, high: number): bigint {
-  return high === 0 ? BigInt(low) : BigInt.asIntN(64, (BigInt(high) << 32n) | BigInt(low));
-}

@@ -45,7 +45,7 @@ export class RecordView {
   #high = 0;
 
   get lease(): bigint {
-    return (BigInt(this.leaseHigh) << 32n) | BigInt(this.leaseLow);
+    return joinLease(this.leaseLow, this.leaseHigh);
   }
 
   get hasLease(): boolean {
@@ -163,4 +163,9 @@ export function encodeRevision(main: number, sub: number, isTombstone = false): 
   setU64be(bytes, SEPARATOR_AT + 1, sub);
   if (isTombstone) bytes[REVISION_SIZE] = TOMBSTONE_MARK;
   return bytes;
+}
+
+/** Combines two 32-bit words into a lease id, which is signed. */
+export function joinLease(low: number, high: number): bigint {
+  return high === 0 ? BigInt(low) : BigInt.asIntN(64, (BigInt(high) << 32n) | BigInt(low));
 }

@@ -11,9 +11,9 @@ import { Compaction } from './compaction.ts';
 import { type IndexedRecords, indexNothing, indexRecords } from './index-records.ts';
 import { type Change, type ChangedStore, KeyChange, type KeyRange, KeyTally } from './key-change.ts';
 import type { KeyIndex } from './key-index.ts';
-import { joinLease, viewKeyValue } from './key-value.ts';
+import { viewKeyValue } from './key-value.ts';
 import { decodeMark, encodeMark, FINISHED_KEY, SCHEDULED_KEY } from './marks.ts';
-import { encodeRevision } from './record.ts';
+import { joinLease, encodeRevision } from './record.ts';
 import { type Head, type Stored, StoredCache } from './stored-cache.ts';
 
 export type { Change };

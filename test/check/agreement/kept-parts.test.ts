@@ -52,6 +52,12 @@ async function directoryOf(t: TestContext, { request, damage, isCompacted }: Cas
   return await member.directory();
 }
 
+test('accepts a put that keeps its value and sets a negative lease', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(grant(-4n), put('k', 'first'), { put: { key: text('k'), ignoreValue: true, lease: -4n } });
+  assert.equal((await verify(await member.directory())).verdict, 'GOOD');
+});
+
 for (const [name, one] of Object.entries(CASES)) {
   test(`reports damage in ${name}`, async (t) => {
     const dataDir = await directoryOf(t, one);

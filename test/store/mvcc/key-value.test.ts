@@ -4,12 +4,12 @@ import { CorruptError } from '../../../src/errors.ts';
 import { type KeyValue, keyValue } from '../../../src/format/proto/mvccpb.ts';
 import {
   encodeKeyValue,
-  joinLease,
   leaseWords,
   valueOf,
   viewKeyValue,
   withoutValue,
 } from '../../../src/store/mvcc/key-value.ts';
+import { joinLease } from '../../../src/store/mvcc/record.ts';
 import * as fc from '../../support/fast-check.ts';
 
 const bytes = (max: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ maxLength: max });

@@ -35,7 +35,7 @@ const RECORD: RowMeaning = {
     const { keyStart, keyEnd, valueStart, valueEnd, createRevision, version } = record;
     const userKey = quote(startOfText(value.subarray(keyStart, keyEnd), KEY_SIZE_MAX));
     if (record.isTombstone) return `deletes ${userKey}`;
-    const lease = record.hasLease ? `, lease ${record.lease.toString(16)}` : '';
+    const lease = record.hasLease ? `, lease ${BigInt.asUintN(64, record.lease).toString(16)}` : '';
     const size = valueEnd - valueStart;
     return `${userKey} = ${size} byte${size === 1 ? '' : 's'}, created at ${createRevision}, version ${version}${lease}`;
   },

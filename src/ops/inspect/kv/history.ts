@@ -6,7 +6,6 @@ import type { Context } from '../../../input/context.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import type { Pair, ScanRange } from '../../../store/backend/backend.ts';
 import { keyFilter } from '../../../store/mvcc/key-directory.ts';
-import { joinLease } from '../../../store/mvcc/key-value.ts';
 import { decodeMark, FINISHED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision, type RecordView } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
@@ -132,7 +131,7 @@ function eventOf(record: RecordView, { value }: Pair, compacted: number): Histor
     createRevision,
     version,
     size: record.valueEnd - record.valueStart,
-    lease: joinLease(record.leaseLow, record.leaseHigh),
+    lease: record.lease,
     compactedVersions: revision <= compacted ? version - 1 : 0,
     values: undefined,
   };

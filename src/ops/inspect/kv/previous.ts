@@ -7,8 +7,8 @@ import { compareRuns, latin1 } from '../../../bytes/memory/order.ts';
 import type { State, StoredAt } from '../../../state/state.ts';
 import type { Pair } from '../../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../../store/mvcc/key-table.ts';
-import { joinLease, valueFieldSize } from '../../../store/mvcc/key-value.ts';
-import { encodeRevision, RecordView } from '../../../store/mvcc/record.ts';
+import { valueFieldSize } from '../../../store/mvcc/key-value.ts';
+import { joinLease, encodeRevision, RecordView } from '../../../store/mvcc/record.ts';
 import { PART_SIZE, shownKeyParts, type ShownKey } from './shown-key.ts';
 
 const RECORD_WORDS = 10;
