@@ -102,7 +102,8 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
   reportUnreadable(unreadable, scan, sink);
   addFacts(scan, facts);
   if (obstacle !== undefined) return noStart(obstacle);
-  if (!state) return { starts: [] };
+  // etcd would also open a file that was not read here.
+  if (!state || others.some((name) => LOOSE_SEGMENT_NAME.test(name))) return { starts: [] };
   const start = await judgeStart(scan, state, found, (index) =>
     readReceived(index, { wal, skipped }, options),
   );

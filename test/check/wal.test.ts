@@ -332,7 +332,9 @@ test('reports a name that etcd also reads as that of a segment', async (t) => {
   for (const name of ['0000000000000001-14.wal', '0000000000000000-0000000000000000.wal.1.wal']) {
     const { directory, member } = plant(t);
     writeFileSync(join(member, 'wal', name), 'some bytes');
-    assertLog(await verifyDirectory(directory), [/^lossy wal\.name: etcd would read/]);
+    const report = await verifyDirectory(directory);
+    assertLog(report, [/^lossy wal\.name: etcd would read/]);
+    assert.deepEqual(report.starts, []);
   }
 });
 

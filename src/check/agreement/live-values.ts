@@ -9,21 +9,14 @@
  * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
  * - The WAL has a put that differs from the value as only damage does.
  *
- * A stale page brings back an old record. That shows if the last write of its key is a deletion or an update whose guards
- * the record satisfies, or if an entry has revoked its lease.
+ * A stale page brings back an old record. That shows if an entry must have deleted or replaced it (`certain-ops.ts`), or
+ * has revoked its lease.
  *
  * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
-import { compareBytes, latin1, showBytes, fromLatin1 } from '../../bytes/memory/order.ts';
-import {
-  COMPARE_RESULT,
-  COMPARE_TARGET,
-  type InternalRaftRequest,
-  type PutRequest,
-  type RequestOp,
-} from '../../format/proto/rpcpb.ts';
+import { latin1, showBytes, fromLatin1 } from '../../bytes/memory/order.ts';
+import { type InternalRaftRequest, type PutRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
-import { holdsFor } from '../../store/apply/txn.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
@@ -31,7 +24,8 @@ import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
-import { MissingKeys } from './missing-keys.ts';
+import { certainOpsOf, type LaterState, recordBefore } from './certain-ops.ts';
+import { findLastGrants, MissingKeys } from './missing-keys.ts';
 import type { WriteAccess } from './restrictions.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
@@ -40,12 +34,10 @@ import {
   differingPart,
   fitsRecord,
   flatten,
-  mustWrite,
   v3RequestOf,
   writeOf,
   isInRange,
   isOnlyWrite,
-  canFail,
 } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
@@ -71,6 +63,10 @@ const OBSOLETE = 32;
 const ALTERED = 64;
 /** The lease of the record does not exist. */
 const ORPHANED = 128;
+/** A put has the lease of the record. */
+const LEASE_CONFIRMED = 256;
+/** A put that cannot have failed contradicts the lease. */
+const LEASE_CONTRADICTED = 512;
 
 /**
  * Number of guarded updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
@@ -119,6 +115,8 @@ class LiveValues {
   readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: WriteAccess }> = [];
   /** The missing leases of the records, each with the index of an entry that revokes it, or 0. */
   readonly #missingLeases = new Map<bigint, number>();
+  /** The index of the last grant of each lease. Finding them takes a pass over the WAL. */
+  #grants: Map<bigint, number> | undefined;
 
   constructor(subject: Subject, input: AlignmentInput) {
     this.#subject = subject;
@@ -148,19 +146,26 @@ class LiveValues {
 
   /** Compares the puts of an entry. Pass the entries from the newest to the oldest. */
   compare(request: InternalRaftRequest | undefined, index: number): void {
-    this.#missing.compare(request, index, () => this.#isAllowed(request!, index));
     const op = writeOf(request);
+    const later = this.#laterState(index);
+    const certain = op && !request!.leaseRevoke ? certainOpsOf(op, later) : [];
+    const isAllowed = (): boolean => this.#input.accessOf(request!, index) === 'allowed';
+    const isApplied = (put: PutRequest): boolean => certain.some(({ requestPut }) => requestPut === put);
+    this.#missing.compare(request, index, { isAllowed, isApplied });
     if (!op) return;
     const revoked = request!.leaseRevoke?.id;
     if (revoked !== undefined && this.#missingLeases.has(revoked)) this.#missingLeases.set(revoked, index);
-    this.#markObsolete(request!, op, index);
+    for (const one of certain) this.#markObsolete(one, { request: request!, op, index, later });
     for (const { requestPut: put } of flatten(op).reverse()) {
       if (!put || !this.#keys.find(put.key, 0, put.key.length, false)) continue;
       this.#markDeletedInRange();
       this.#set(WRITTEN);
       if (!this.#has(PENDING) || this.#has(CONTRADICTED) || this.#revision > this.#input.floor) continue;
-      if (this.#has(CONFIRMED) && this.#revision >= this.#coveredAbove) continue;
-      const isCertain = isUnconditional(put, op) && this.#isAllowed(request!, index);
+      if (this.#has(CONFIRMED) && this.#has(LEASE_CONFIRMED) && this.#revision >= this.#coveredAbove)
+        continue;
+      const isCertain = isApplied(put) && isAllowed();
+      if (!put.ignoreLease && !this.#has(LEASE_CONFIRMED | LEASE_CONTRADICTED))
+        this.#compareLease(put, { index, isCertain });
       if (put.ignoreValue) this.#set(INHERITED);
       else if (!this.#has(CONFIRMED)) this.#comparePut(put, { op, index, isCertain });
       if (isCertain && this.#has(CONFIRMED))
@@ -168,19 +173,43 @@ class LiveValues {
     }
   }
 
-  /** Marks the record that an entry must have deleted or replaced, unless a later entry can have written it. */
-  #markObsolete(request: InternalRaftRequest, op: RequestOp, index: number): void {
-    const { deleteRange: range } = request;
-    const hasRoom = this.#rangeDeletions.length < RANGE_DELETIONS_MAX;
-    const access = range?.rangeEnd.length && hasRoom ? this.#input.accessOf(request, index) : 'refused';
-    if (range && access !== 'refused') {
-      // The buffer of the entry is reused.
-      const [key, rangeEnd] = [Uint8Array.from(range.key), Uint8Array.from(range.rangeEnd)];
-      this.#rangeDeletions.push({ range: scanOf({ key, rangeEnd }), index, access });
+  #laterState(index: number): LaterState {
+    return {
+      recordOf: (key) =>
+        this.#keys.find(key, 0, key.length, false) && this.#isUndecided() ? this.#change().bytes : undefined,
+      hasLease: (id) =>
+        this.#subject.rows.get('lease', leaseKey(id)) !== undefined && this.#lastGrantOf(id) < index,
+    };
+  }
+
+  #lastGrantOf(id: bigint): number {
+    return (this.#grants ??= findLastGrants(this.#subject)).get(id) ?? 0;
+  }
+
+  /** Marks the record that an applied put or delete has replaced, unless a later entry can have written it. */
+  #markObsolete(
+    { requestPut: put, requestDeleteRange: deletion }: RequestOp,
+    {
+      request,
+      op,
+      index,
+      later,
+    }: { request: InternalRaftRequest; op: RequestOp; index: number; later: LaterState },
+  ): void {
+    if (!deletion?.rangeEnd.length) {
+      const key = (put ?? deletion)?.key;
+      if (key && recordBefore(key, op, later)) this.#replaceBy(index, this.#input.accessOf(request, index));
+      return;
     }
-    const key = request.leaseRevoke ? undefined : onlyKeyOf(op);
-    if (!key || !this.#keys.find(key, 0, key.length, false) || !this.#isUndecided()) return;
-    if (replaces(op, this.#change().bytes)) this.#replaceBy(index, this.#input.accessOf(request, index));
+    if (this.#rangeDeletions.length >= RANGE_DELETIONS_MAX) return;
+    // The buffer of the entry is reused.
+    const range = scanOf({
+      key: Uint8Array.from(deletion.key),
+      rangeEnd: Uint8Array.from(deletion.rangeEnd),
+    });
+    const isRefilled = flatten(op).some(({ requestPut }) => requestPut && isInRange(requestPut.key, range));
+    const access = this.#input.accessOf(request, index);
+    if (!isRefilled && access !== 'refused') this.#rangeDeletions.push({ range, index, access });
   }
 
   #replaceBy(index: number, access: WriteAccess): void {
@@ -240,8 +269,12 @@ class LiveValues {
       this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;
   }
 
-  #isAllowed(request: InternalRaftRequest, index: number): boolean {
-    return this.#input.accessOf(request, index) === 'allowed';
+  /** Compares the lease on its own, because a put with `ignore_value` or `ignore_lease` writes only one part. */
+  #compareLease(put: PutRequest, { index, isCertain }: { index: number; isCertain: boolean }): void {
+    if (put.lease === this.#change().lease) return this.#set(LEASE_CONFIRMED);
+    if (!isCertain) return;
+    this.#set(LEASE_CONTRADICTED);
+    this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= index;
   }
 
   /** Reports the damaged values. Returns the number of values that are not confirmed. */
@@ -255,7 +288,7 @@ class LiveValues {
         this.#setObsolete(revokedAt);
         return this.#reportValue(revokedAt);
       }
-      if (!this.#has(PENDING) || this.#has(CONFIRMED)) return;
+      if (!this.#has(PENDING) || (this.#has(CONFIRMED) && !this.#has(LEASE_CONTRADICTED))) return;
       count++;
       const revision = this.#revision;
       if (revision > this.#input.floor) return;
@@ -263,7 +296,8 @@ class LiveValues {
       const isCovered =
         this.#has(ALTERED) || revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
       const mayPrecedeWal = this.#has(INHERITED) && !this.#input.isComplete;
-      if (this.#has(CONTRADICTED) || (isCovered && !mayPrecedeWal)) this.#reportValue(suspect);
+      if (this.#has(CONTRADICTED | LEASE_CONTRADICTED) || (isCovered && !mayPrecedeWal))
+        this.#reportValue(suspect);
     });
     const { file, sink } = this.#subject;
     for (const [key, index] of this.#missing.missing()) {
@@ -303,14 +337,6 @@ class LiveValues {
   }
 }
 
-/** Returns whether `put` is applied whenever its operation is allowed. */
-function isUnconditional(put: PutRequest, op: RequestOp): boolean {
-  const { requestTxn: txn } = op;
-  if (!txn) return mustWrite(op);
-  const isDirect = txn.success.some(({ requestPut }) => requestPut === put);
-  return txn.compare.length === 0 && isDirect && mustWrite(op);
-}
-
 /** Returns whether `put` writes a distinctive value, guarded by a mod revision of its key below `revision`. */
 function isGuardedUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revision: number): boolean {
   if (!txn || put.value.length < DISTINCTIVE_BYTES) return false;
@@ -318,33 +344,4 @@ function isGuardedUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revisi
     ({ key, modRevision = 0n }) =>
       modRevision > 0n && modRevision < revision && Buffer.compare(key, put.key) === 0,
   );
-}
-
-/** Returns the key of a deletion, or the one key on which the branch of a transaction depends. */
-function onlyKeyOf(op: RequestOp): Uint8Array | undefined {
-  const { compare = [], success = [op] } = op.requestTxn ?? {};
-  const key = compare[0]?.key ?? success[0]?.requestDeleteRange?.key;
-  const isOnly = key?.length && compare.every((one) => namesOnly(one, key));
-  return isOnly ? key : undefined;
-}
-
-function namesOnly(range: { key: Uint8Array; rangeEnd: Uint8Array } | undefined, key: Uint8Array): boolean {
-  return range?.rangeEnd.length === 0 && compareBytes(range.key, key) === 0;
-}
-
-/** Returns whether an operation on {@link onlyKeyOf} must delete or replace this record, which it cannot have written. */
-function replaces(op: RequestOp, record: Uint8Array): boolean {
-  const key = onlyKeyOf(op)!;
-  const { compare = [], success = [op], failure = [] } = op.requestTxn ?? {};
-  const branch = compare.every((one) => holdsFor(one, record)) ? success : failure;
-  if (branch.some(canFail)) return false;
-  const isPut = ({ requestPut: put }: RequestOp): boolean =>
-    put !== undefined && compareBytes(put.key, key) === 0;
-  if (!flatten(op).some(isPut))
-    return branch.some(({ requestDeleteRange }) => namesOnly(requestDeleteRange, key));
-  // A client cannot name the mod revision that its own put will get.
-  const namesRevision = compare.some(
-    ({ target, result }) => target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal,
-  );
-  return namesRevision && branch === success && success.some(isPut) && !failure.flatMap(flatten).some(isPut);
 }

@@ -34,6 +34,13 @@ interface Suspect {
   mayHaveExisted: boolean;
 }
 
+interface Outcome {
+  /** Returns whether alarms and permissions certainly allow the request. */
+  isAllowed(this: void): boolean;
+  /** Returns whether a put is certainly applied if they do. */
+  isApplied(this: void, put: PutRequest): boolean;
+}
+
 export class MissingKeys {
   readonly #subject: Subject;
   /** The keys that have a record, or that an entry may have deleted. */
@@ -53,7 +60,7 @@ export class MissingKeys {
   }
 
   /** Pass the entries from that of the compaction back to the oldest. Later deletions have left a tombstone. */
-  compare(request: InternalRaftRequest | undefined, index: number, isAllowed: () => boolean): void {
+  compare(request: InternalRaftRequest | undefined, index: number, { isAllowed, isApplied }: Outcome): void {
     if (request?.leaseGrant) this.#revocations.delete(request.leaseGrant.id);
     if (request?.leaseRevoke) return void this.#revocations.set(request.leaseRevoke.id, index);
     const op = writeOf(request);
@@ -67,7 +74,7 @@ export class MissingKeys {
     for (const { requestPut: put } of ops) {
       if (!put || this.#explained.find(put.key, 0, put.key.length, false)) continue;
       if ([...this.#ranges.values()].some((range) => isInRange(put.key, range))) continue;
-      const kind = kindOfPut(put, op);
+      const kind = isApplied(put) ? 'put' : kindOfPut(put, op);
       const name = latin1(put.key);
       if (isOnlyWrite(put, op)) this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: false });
       if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX || !isAllowed()) continue;
@@ -80,7 +87,7 @@ export class MissingKeys {
     // A lease from before the WAL has unknown keys.
     const lastUnknown = [...this.#revocations.values()].reduce((a, b) => Math.max(a, b), 0);
     const grants = [...this.#suspects.values()].some(({ lease }) => lease !== 0n)
-      ? this.#lastGrants()
+      ? findLastGrants(this.#subject)
       : undefined;
     for (const [key, { index, lease, mayHaveExisted }] of this.#suspects) {
       const lacksLease = (grants?.get(lease) ?? 0) > index;
@@ -100,16 +107,16 @@ export class MissingKeys {
   #addRange(key: Uint8Array, rangeEnd: Uint8Array): void {
     this.#ranges.set(JSON.stringify([latin1(key), latin1(rangeEnd)]), scanOf({ key, rangeEnd }));
   }
+}
 
-  #lastGrants(): Map<bigint, number> {
-    const { wal, rows } = this.#subject;
-    const grants = new Map<bigint, number>();
-    for (const entry of wal.entries({ after: 0, upTo: wal.cluster.lastAccessEntry })) {
-      const id = v3RequestOf(entry)?.leaseGrant?.id;
-      if (id && rows.get('lease', leaseKey(id))) grants.set(id, entry.index);
-    }
-    return grants;
+/** Returns the index of the last grant of each lease that the database has. */
+export function findLastGrants({ wal, rows }: Subject): Map<bigint, number> {
+  const grants = new Map<bigint, number>();
+  for (const entry of wal.entries({ after: 0, upTo: wal.cluster.lastAccessEntry })) {
+    const id = v3RequestOf(entry)?.leaseGrant?.id;
+    if (id && rows.get('lease', leaseKey(id))) grants.set(id, entry.index);
   }
+  return grants;
 }
 
 /** Returns how an operation makes sure that the key of a put exists, provided that its lease does. */

@@ -394,14 +394,17 @@ function hasLaterLeases({ rows, index }: PlacedState, audit: AuditCase): boolean
 }
 
 /** Returns whether a lease has changed its TTL since an earlier state, although the WAL has not granted it again. */
-function hasOtherTtl({ rows, index }: PlacedState, { result, ownWals }: AuditCase): boolean {
+function hasOtherTtl(state: PlacedState, { result, ownWals }: AuditCase): boolean {
+  const { rows, index, revision } = state;
   const changed = new Set<bigint>();
   for (const { key, value } of rows.scan('lease')) {
     const [{ id, ttl }, later] = [leaseMessage.decode(value), result.rows.get('lease', key)];
     if (later && !isSameTtl(leaseMessage.decode(later).ttl, ttl)) changed.add(id);
   }
-  const wal =
-    changed.size > 0 ? [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal : undefined;
+  // A state from before a restore has an index of another history.
+  const continuesState = ({ wal }: WalWitness): boolean =>
+    wal.termAt(index) !== undefined && (!wal.isRestored || leadsTo(wal, lastWritesOf(rows, revision), state));
+  const wal = changed.size > 0 ? [...ownWals].find(continuesState)?.wal : undefined;
   for (const entry of wal?.entries({ after: index, upTo: result.index }) ?? [])
     changed.delete(v3RequestOf(entry)?.leaseGrant?.id ?? 0n);
   return wal !== undefined && changed.size > 0;

@@ -88,7 +88,7 @@ describe('values', () => {
         assert.deepEqual(record.createRevision, value.createRevision);
         assert.deepEqual(record.modRevision, value.modRevision);
         assert.deepEqual(record.version, value.version);
-        assert.equal(record.lease, BigInt.asUintN(64, value.lease));
+        assert.equal(record.lease, value.lease);
         assert.equal(record.hasLease, value.lease !== 0n);
         assert.equal(record.isEmpty, encoded.length === 0);
         assert.deepEqual(bytes.slice(record.keyStart, record.keyEnd), value.key);

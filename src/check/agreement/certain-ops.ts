@@ -1,0 +1,64 @@
+/**
+ * Finds the operations that an entry must have applied. The WAL has no outcomes, but a record that no later entry has
+ * written was the same before the entry, and so decides the guards on its key.
+ */
+import { compareBytes } from '../../bytes/memory/order.ts';
+import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp } from '../../format/proto/rpcpb.ts';
+import { holdsFor } from '../../store/apply/txn.ts';
+import { flatten } from './writes.ts';
+
+/** The facts that the database shows about the time of one entry. */
+export interface LaterState {
+  /** Returns the record of a live key that no later entry puts. */
+  recordOf(key: Uint8Array): Uint8Array | undefined;
+  /** Returns whether a lease exists, and no later entry grants it. */
+  hasLease(id: bigint): boolean;
+}
+
+/** Returns the puts and deletes that are applied whenever alarms and permissions allow the request. */
+export function certainOpsOf(request: RequestOp, state: LaterState): RequestOp[] {
+  const certain: RequestOp[] = [];
+  const decide = (guard: Compare): boolean | undefined => {
+    const record = guard.rangeEnd.length === 0 ? recordBefore(guard.key, request, state) : undefined;
+    return record && holdsFor(guard, record);
+  };
+  /** Returns false if the operation can fail, which rejects the whole request. */
+  const visit = (op: RequestOp, isReached: boolean): boolean => {
+    const { requestTxn: txn } = op;
+    if (!txn) {
+      if (isReached && !op.requestRange) certain.push(op);
+      return succeeds(op, state);
+    }
+    const outcomes = txn.compare.map(decide);
+    const maySucceed = !outcomes.includes(false);
+    const mayFail = !outcomes.every(Boolean);
+    const possible = [...(maySucceed ? txn.success : []), ...(mayFail ? txn.failure : [])];
+    return possible.every((inner) => visit(inner, isReached && maySucceed !== mayFail));
+  };
+  return visit(request, true) ? certain : [];
+}
+
+/** Returns the record that a key had before the request, unless the request itself can have written it. */
+export function recordBefore(key: Uint8Array, request: RequestOp, state: LaterState): Uint8Array | undefined {
+  const record = state.recordOf(key);
+  const isPut = ({ requestPut: put }: RequestOp): boolean =>
+    put !== undefined && compareBytes(put.key, key) === 0;
+  if (!record || !flatten(request).some(isPut)) return record;
+  // A client cannot name the mod revision that its own put will get.
+  const namesRevision = (guard: Compare): boolean =>
+    guard.target === COMPARE_TARGET.mod &&
+    guard.result === COMPARE_RESULT.equal &&
+    guard.rangeEnd.length === 0 &&
+    compareBytes(guard.key, key) === 0 &&
+    holdsFor(guard, record);
+  const { compare = [], failure = [] } = request.requestTxn ?? {};
+  return compare.some(namesRevision) && !failure.flatMap(flatten).some(isPut) ? record : undefined;
+}
+
+function succeeds({ requestPut: put, requestRange: range }: RequestOp, state: LaterState): boolean {
+  if (!put) return range === undefined || range.revision === 0n;
+  const needsKey = put.ignoreValue || put.ignoreLease;
+  return (
+    (put.lease === 0n || state.hasLease(put.lease)) && (!needsKey || state.recordOf(put.key) !== undefined)
+  );
+}
