@@ -102,12 +102,15 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
   reportUnreadable(unreadable, scan, sink);
   addFacts(scan, facts);
   if (obstacle !== undefined) return noStart(obstacle);
-  // etcd would also open a file that was not read here.
-  if (!state || others.some((name) => LOOSE_SEGMENT_NAME.test(name))) return { starts: [] };
+  if (!state) return { starts: [] };
   const start = await judgeStart(scan, state, found, (index) =>
     readReceived(index, { wal, skipped }, options),
   );
-  return { alarms: compared.alarms, ...start };
+  // A start is not proven if etcd opens a file that was not read here, or a WAL that does not reach its database.
+  const isProven =
+    !others.some((name) => LOOSE_SEGMENT_NAME.test(name)) && (state.consistentIndex ?? 0) <= wal.lastIndex;
+  const starts = start.starts.filter((one) => isProven || one.obstacle !== undefined);
+  return { alarms: compared.alarms, ...start, starts };
 }
 
 /** Checks the database that came with the raft snapshot at `index`. Returns its schema, or why it is unusable. */

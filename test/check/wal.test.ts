@@ -334,7 +334,7 @@ test('reports a name that etcd also reads as that of a segment', async (t) => {
     writeFileSync(join(member, 'wal', name), 'some bytes');
     const report = await verifyDirectory(directory);
     assertLog(report, [/^lossy wal\.name: etcd would read/]);
-    assert.deepEqual(report.starts, []);
+    assert.ok(report.starts.every(({ obstacle }) => obstacle !== undefined));
   }
 });
 

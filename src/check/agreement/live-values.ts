@@ -149,9 +149,9 @@ class LiveValues {
     const op = writeOf(request);
     const later = this.#laterState(index);
     const certain = op && !request!.leaseRevoke ? certainOpsOf(op, later) : [];
-    const isAllowed = (): boolean => this.#input.accessOf(request!, index) === 'allowed';
+    const access = (): WriteAccess => this.#input.accessOf(request!, index);
     const isApplied = (put: PutRequest): boolean => certain.some(({ requestPut }) => requestPut === put);
-    this.#missing.compare(request, index, { isAllowed, isApplied });
+    this.#missing.compare(request, index, { access, isApplied });
     if (!op) return;
     const revoked = request!.leaseRevoke?.id;
     if (revoked !== undefined && this.#missingLeases.has(revoked)) this.#missingLeases.set(revoked, index);
@@ -163,11 +163,12 @@ class LiveValues {
       if (!this.#has(PENDING) || this.#has(CONTRADICTED) || this.#revision > this.#input.floor) continue;
       if (this.#has(CONFIRMED) && this.#has(LEASE_CONFIRMED) && this.#revision >= this.#coveredAbove)
         continue;
-      const isCertain = isApplied(put) && isAllowed();
+      const isCertain = isApplied(put) && access() === 'allowed';
+      const needsRefusal = isApplied(put) && access() === 'unknown';
       if (!put.ignoreLease && !this.#has(LEASE_CONFIRMED | LEASE_CONTRADICTED))
         this.#compareLease(put, { index, isCertain });
       if (put.ignoreValue) this.#set(INHERITED);
-      else if (!this.#has(CONFIRMED)) this.#comparePut(put, { op, index, isCertain });
+      else if (!this.#has(CONFIRMED)) this.#comparePut(put, { op, index, isCertain, needsRefusal });
       if (isCertain && this.#has(CONFIRMED))
         this.#coveredAbove = Math.min(this.#coveredAbove, this.#revision);
     }
@@ -235,7 +236,10 @@ class LiveValues {
     this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] = index;
   }
 
-  #comparePut(put: PutRequest, write: { op: RequestOp; index: number; isCertain: boolean }): void {
+  #comparePut(
+    put: PutRequest,
+    write: { op: RequestOp; index: number; isCertain: boolean; needsRefusal: boolean },
+  ): void {
     const change = this.#change();
     const part = differingPart(put, change);
     if (part === 'key') return;
@@ -261,9 +265,10 @@ class LiveValues {
           damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit' &&
           fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
     if (damage === 'zeros' || isFlipped || hasWrongLease) this.#set(ALTERED);
+    const absent = { index: write.index, key: latin1(put.key) };
     if (write.isCertain) this.#set(CONTRADICTED);
-    else if (isOnlyWrite(put, write.op))
-      this.#subject.onAbsentWrite?.({ index: write.index, key: latin1(put.key), needsRefusal: false });
+    else if (isOnlyWrite(put, write.op)) this.#subject.onAbsentWrite?.({ ...absent, needsRefusal: false });
+    if (write.needsRefusal) this.#subject.onAbsentWrite?.({ ...absent, needsRefusal: true });
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)
       this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;

@@ -18,6 +18,7 @@ import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyTable } from '../../store/mvcc/key-table.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
+import type { WriteAccess } from './restrictions.ts';
 import type { Subject } from './subject.ts';
 import { flatten, isInRange, mustWrite, v3RequestOf, writeOf, isOnlyWrite } from './writes.ts';
 
@@ -35,9 +36,8 @@ interface Suspect {
 }
 
 interface Outcome {
-  /** Returns whether alarms and permissions certainly allow the request. */
-  isAllowed(this: void): boolean;
-  /** Returns whether a put is certainly applied if they do. */
+  access(this: void): WriteAccess;
+  /** Returns whether a put is certainly applied if alarms and permissions allow it. */
   isApplied(this: void, put: PutRequest): boolean;
 }
 
@@ -60,7 +60,7 @@ export class MissingKeys {
   }
 
   /** Pass the entries from that of the compaction back to the oldest. Later deletions have left a tombstone. */
-  compare(request: InternalRaftRequest | undefined, index: number, { isAllowed, isApplied }: Outcome): void {
+  compare(request: InternalRaftRequest | undefined, index: number, { access, isApplied }: Outcome): void {
     if (request?.leaseGrant) this.#revocations.delete(request.leaseGrant.id);
     if (request?.leaseRevoke) return void this.#revocations.set(request.leaseRevoke.id, index);
     const op = writeOf(request);
@@ -77,7 +77,10 @@ export class MissingKeys {
       const kind = isApplied(put) ? 'put' : kindOfPut(put, op);
       const name = latin1(put.key);
       if (isOnlyWrite(put, op)) this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: false });
-      if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX || !isAllowed()) continue;
+      if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX) continue;
+      if (kind === 'put' && access() === 'unknown')
+        this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: true });
+      if (access() !== 'allowed') continue;
       this.#suspects.set(name, { index, lease: put.lease, mayHaveExisted: kind === 'create' });
     }
   }

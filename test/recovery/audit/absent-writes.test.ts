@@ -72,6 +72,16 @@ describe('for a last write that an alarm may have refused', () => {
   });
 });
 
+test('does not claim COMPLETE if only an alarm explains a put that the compacted keys lack', async (t) => {
+  for (const key of ['k1', 'new']) {
+    const member = await SimulatedMember.start(t);
+    member.apply(...puts(3), alarm(ALARM_ACTION.activate), put(key, 'refused'));
+    member.apply(alarm(ALARM_ACTION.deactivate), put('later'), put('last'));
+    member.apply(compact(member.revision));
+    assert.equal((await plan(await member.directory({ firstIndex: 5 }))).verdict, 'CONSISTENT');
+  }
+});
+
 describe('for a lost last write, before an alarm was cleared', () => {
   async function member(
     t: TestContext,
