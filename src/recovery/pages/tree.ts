@@ -114,5 +114,7 @@ function hasOwnRoot({ source, compactRevision }: StateTree): boolean {
 export function byRecency(a: StateTree, b: StateTree): number {
   const byIndex = (b.index ?? 0) - (a.index ?? 0);
   const hasIndexes = a.index !== undefined && b.index !== undefined;
-  return (hasIndexes && (a.isOpenEnded || b.isOpenEnded) && byIndex) || b.revision - a.revision || byIndex;
+  // A restore numbers the entries anew, so a higher index does not outweigh a revision that is known to be lower.
+  const hidesRevisions = hasIndexes && (byIndex > 0 ? b : a).isOpenEnded;
+  return (hidesRevisions && byIndex) || b.revision - a.revision || byIndex;
 }
