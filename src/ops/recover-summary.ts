@@ -13,7 +13,7 @@ export interface RecoverReport
       RecoveryPlan,
       'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
     >,
-    Pick<Audit, 'verdict' | 'limits' | 'uncoveredCount'> {
+    Pick<Audit, 'verdict' | 'limits' | 'doubt' | 'uncoveredCount'> {
   paths: string[];
   /** The inputs that can know a higher revision than the result, which a restore must exceed. */
   laterPaths: string[];
@@ -68,7 +68,10 @@ export function describeRecovery(report: RecoverReport): string[] {
 }
 
 /** A result after its audit. */
-export type JudgedResult = Pick<RecoverReport, 'verdict' | 'revision' | 'limits' | 'losses' | 'affected'> & {
+export type JudgedResult = Pick<
+  RecoverReport,
+  'verdict' | 'revision' | 'limits' | 'doubt' | 'losses' | 'affected'
+> & {
   until?: string | undefined;
 };
 
@@ -77,12 +80,15 @@ export function describeVerdict({
   verdict,
   revision,
   limits,
+  doubt,
   losses,
   affected,
   until,
 }: JudgedResult): string {
   const head = `${verdict} up to revision ${revision}`;
   if (verdict === 'COMPLETE') return head;
+  if (verdict === 'CONSISTENT' && doubt !== undefined)
+    return `${head} (assuming that no write was lost: ${limits.join('; ')})`;
   if (verdict === 'CONSISTENT')
     return `${head} (${until === undefined ? 'later writes may have existed: ' : ''}${limits.join('; ')})`;
   const revisionCount = countRevisions(

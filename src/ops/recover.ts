@@ -185,6 +185,7 @@ export async function openRecovery(
       laterPaths: recoveryInputs.namesBeyond(revision),
       verdict,
       limits: audit.limits,
+      doubt: audit.doubt,
       uncoveredCount: audit.uncoveredCount,
       base,
       replay,

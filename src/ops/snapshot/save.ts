@@ -43,7 +43,7 @@ export interface SaveOptions {
 }
 
 export interface SaveReport
-  extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits' | 'uncoveredCount'> {
+  extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits' | 'doubt' | 'uncoveredCount'> {
   base: RecoveryBaseKind;
   warnings: string[];
   /** The verdict as a sentence. */
@@ -120,12 +120,13 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
       return backup;
     });
     const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(schema.members.length)];
-    const { verdict, limits, uncoveredCount } = audit;
+    const { verdict, limits, doubt, uncoveredCount } = audit;
     return {
       ...replay,
       ...written,
       verdict,
       limits,
+      doubt,
       uncoveredCount,
       summary: describeVerdict(judged),
       warnings,

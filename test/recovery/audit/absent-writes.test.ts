@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { ALARM_ACTION, ALARM_TYPE, COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
+import { describeVerdict, type RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
@@ -57,6 +57,14 @@ describe('for a last write that an alarm may have refused', () => {
     assert.deepEqual(
       [verdict, limits],
       ['CONSISTENT', ['nothing shows that etcd refused entry 8, whose write is absent']],
+    );
+  });
+
+  test('names the assumption in the verdict', async (t) => {
+    const report = await plan(await (await member(t)).directory({ firstIndex: 5 }));
+    assert.match(
+      describeVerdict(report),
+      /assuming that no write was lost: nothing shows that etcd refused entry 8/,
     );
   });
 
