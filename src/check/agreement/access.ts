@@ -11,7 +11,7 @@ import { formatId } from '../../format/ids.ts';
 import type { Permission } from '../../format/proto/authpb.ts';
 import { ALARM_ACTION, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';
-import { isPermissible, ROOT, Users } from '../../store/apply/users.ts';
+import { isBase64, isPermissible, ROOT, Users } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
@@ -24,6 +24,8 @@ interface Effect {
   item: string;
   /** Whether the database shows the outcome, or explains why the request failed. */
   isShown: boolean;
+  /** Whether the request adds a user or a role, and so changes nothing if that exists. */
+  isAddition?: boolean;
   /** The items that decide whether the request fails. */
   needs?: string[];
   /** The users that may make the request while authentication is enabled. Defaults to `admin`. */
@@ -60,6 +62,8 @@ export async function compareAccess(subject: Subject): Promise<void> {
   const { consistentIndex = 0, isAuthEnabled, alarms, authRevision = 0 } = schema;
   const users = new Users(new Overlay(rows));
   const suspects = new Map<string, Suspect>();
+  /** The first addition of each user and role since its last deletion, and the index of the last one. */
+  const additions = new Map<string, Pick<Suspect, 'index' | 'header' | 'period'> & { repeatedAt: number }>();
   const { events, lastAccessEntry } = wal.cluster;
   const changedAt = new Map([
     [ALARMS, alarms.length > 0 ? Infinity : 0],
@@ -78,7 +82,11 @@ export async function compareAccess(subject: Subject): Promise<void> {
     if (alarm && alarm.action !== ALARM_ACTION.get && alarms.length === 0) changedAt.set(ALARMS, index);
     if (!header?.username && hasSetPassword(request, users)) period.isAuthOff = true;
     for (const effect of effectsOf(request, users, rows)) {
-      if (!leaseGrant && !leaseRevoke) changedAt.set(effect.item, index);
+      const isRepeated = effect.isAddition && additions.has(effect.item);
+      if (isRepeated) additions.get(effect.item)!.repeatedAt = index;
+      else if (!leaseGrant && !leaseRevoke) changedAt.set(effect.item, index);
+      if (!effect.isAddition) additions.delete(effect.item);
+      else if (!isRepeated) additions.set(effect.item, { index, header, period, repeatedAt: 0 });
       if (effect.isShown || index > consistentIndex) suspects.delete(effect.item);
       else suspects.set(effect.item, { ...effect, index, header, period });
     }
@@ -87,7 +95,15 @@ export async function compareAccess(subject: Subject): Promise<void> {
       [period, lastDisable] = [{ isAuthOff: period.isAuthOff || header?.username === ROOT }, index];
   }
 
-  for (const { item, index, header, period: then, needs = [], permits = 'admin' } of suspects.values()) {
+  const wasAuthOff = (at: Pick<Suspect, 'index' | 'period'>): boolean =>
+    at.period.isAuthOff || (!isAuthEnabled && at.index > lastDisable);
+  // A repeated addition has an effect only if the first one was refused.
+  for (const [item, first] of additions)
+    if (first.repeatedAt > 0 && !wasAuthOff(first) && first.header?.username !== ROOT)
+      changedAt.set(item, first.repeatedAt);
+
+  for (const suspect of suspects.values()) {
+    const { item, index, header, needs = [], permits = 'admin' } = suspect;
     const isUnchanged = (name: string): boolean => (changedAt.get(name) ?? 0) <= index;
     const { username = '', authRevision: seenRevision = 0 } = header ?? {};
     const isAdmin =
@@ -102,8 +118,7 @@ export async function compareAccess(subject: Subject): Promise<void> {
       'current admin': isAdmin && seenRevision >= authRevision,
       'no one': false,
     }[permits];
-    const isAuthOff = then.isAuthOff || (!isAuthEnabled && index > lastDisable);
-    if (!needs.every(isUnchanged) || !(isAuthOff || isPermitted)) continue;
+    if (!needs.every(isUnchanged) || !(wasAuthOff(suspect) || isPermitted)) continue;
     const message = `the state of ${item} contradicts entry ${index} of the WAL`;
     sink({ code: 'agreement.state', severity: 'lossy', where: { file }, message });
   }
@@ -159,9 +174,13 @@ function userEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
   const isAltered =
     user && damageBetween(Buffer.from((add ?? change)!.hashedPassword, 'base64'), user.password);
   const password: Effect = { item: `the password of ${item}`, isShown: !isAltered, permits: 'anyone' };
-  if (add) return [{ item, isShown: user !== undefined }, password];
+  const passwords = isAltered || hasSetPassword(request, users) ? [password] : [];
+  // etcd 3.5 and later refuse a hash that does not decode, but 3.4 ignores it.
+  if (!isBase64((add ?? change)!.hashedPassword))
+    return [{ item: add ? item : password.item, isShown: true }];
+  if (add) return [{ item, isShown: user !== undefined, isAddition: true }, ...passwords];
   const canFail = !user || user.options?.noPassword || change!.hashedPassword === '';
-  if (isAltered || canFail || hasSetPassword(request, users)) return [password];
+  if (passwords.length > 0 || canFail) return [password];
   // During an upgrade, a member of etcd 3.4 ignores the hash in the entry of a later version.
   return [{ item: password.item, isShown: false, needs: [item, VERSION] }];
 }
@@ -173,7 +192,7 @@ function roleEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
   if (!name) return [];
   const role = users.role(name);
   const item = roleItem(name);
-  if (add) return [{ item, isShown: role !== undefined }];
+  if (add) return [{ item, isShown: role !== undefined, isAddition: true }];
   if (remove) return [{ item, isShown: !role, permits: name === ROOT ? 'no one' : 'admin' }];
   const range = revoke ?? grant!.perm;
   if (!range) return [];

@@ -219,8 +219,7 @@ export class Users {
   /** etcd 3.4 writes the plain password to the WAL, and each member hashes it with its own salt. */
   #hashOf({ password, hashedPassword }: AuthUserChangePasswordRequest, isPlain: boolean): Uint8Array {
     if (isPlain) return Buffer.from(hashSync(password, this.#passwordCost));
-    // Node.js decodes any text, but Go skips only line breaks.
-    if (!BASE64.test(hashedPassword.replaceAll(/[\r\n]/g, ''))) throw rejected(NO_PASSWORD_USER);
+    if (!isBase64(hashedPassword)) throw rejected(NO_PASSWORD_USER);
     return Buffer.from(hashedPassword, 'base64');
   }
 
@@ -305,4 +304,9 @@ export function isPermissible({ key, rangeEnd }: Permission): boolean {
   if (key.length === 0) return false;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return rangeEnd.length === 0 || isOpen || compareBytes(key, rangeEnd) < 0;
+}
+
+/** Returns whether etcd can decode a hashed password. Node.js decodes any text, but Go skips only line breaks. */
+export function isBase64(text: string): boolean {
+  return BASE64.test(text.replaceAll(/[\r\n]/g, ''));
 }

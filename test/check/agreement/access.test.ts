@@ -158,3 +158,21 @@ test('reports a cluster version that is above the one in the WAL', async (t) => 
   member.backend.put('cluster', text('clusterVersion'), text('3.7.0'));
   assert.deepEqual(await damageIn(member, 1), ['no entry of the WAL has set the cluster version 3.7.0']);
 });
+
+test('reports a lost grant although its role and its user are added again', async (t) => {
+  const member = await memberWithAccess(t);
+  member.misapply(permit('b'));
+  member.misapply({ authUserGrantRole: { user: 'u', role: 'root' } });
+  member.apply({ authRoleAdd: { name: 'r' } }, addUser('u', 'again'));
+  assert.equal((await damageIn(member, 2)).length, 2);
+});
+
+test('accepts that a password hash that is not base64 was refused', async (t) => {
+  const member = await memberWithAccess(t);
+  const hashedPassword = '!!';
+  member.apply(
+    { authUserChangePassword: { name: 'u', hashedPassword } },
+    { authUserAdd: { name: 'v', hashedPassword } },
+  );
+  assert.deepEqual(await damageIn(member, 2), []);
+});
