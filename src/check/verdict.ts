@@ -29,6 +29,9 @@ type Judged = Pick<
 export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {
   const verdict = findings.verdict();
   const hasPages = findings.layers().some(({ layer, status }) => layer === 'pages' && status !== 'skipped');
+  const isDatabaseIntact = findings
+    .layers()
+    .every(({ layer, fatal, lossy }) => layer === 'log' || fatal + lossy === 0);
   const alarms = [...new Set(rest.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...rest,
@@ -36,8 +39,10 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
     facts: { ...rest.facts, ...(alarms.length > 0 && { alarms }) },
     kind,
     verdict,
-    // etcd can panic on any page, so a start is promised only after the pages were checked.
-    ...(!hasPages && { starts: rest.starts.filter(({ obstacle }) => obstacle !== undefined) }),
+    // etcd can panic on any page or row, so a start is promised only for a database that was found intact.
+    ...(!(hasPages && isDatabaseIntact) && {
+      starts: rest.starts.filter(({ obstacle }) => obstacle !== undefined),
+    }),
     ...(verdict === 'UNCHECKED' && { starts: [] }),
     damageCount: findings.damageCount,
     layers: findings.layers(),

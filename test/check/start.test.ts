@@ -143,9 +143,10 @@ describe('cluster version entries', () => {
 test('reports that members without a consistent index would be added twice', async (t) => {
   const members = metaRows({ consistent_index: undefined });
   const { starts } = await judge(t, { database: { buckets: { meta: members } } });
-  assertStarts(starts, [0, 0, /applies the WAL twice/, /applies the WAL twice/]);
+  // The missing row is damage, so no start is promised for etcd 3.4 and 3.5.
+  assertStarts(starts, [/applies the WAL twice/, /applies the WAL twice/]);
   const empty = await judge(t, { database: { buckets: { meta: members, members: [] } } });
-  assertStarts(empty.starts, [0, 0, 0, 0]);
+  assertStarts(empty.starts, []);
 });
 
 test('reports that no server starts from a WAL that is damaged before its end', async (t) => {
