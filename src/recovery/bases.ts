@@ -7,7 +7,7 @@ import { isForeignWal } from '../check/agreement/position.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
-import { isCertainSpan } from '../member/effective-wal.ts';
+import { isCertainSpan, type WalEntry } from '../member/effective-wal.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import { findAnchors } from '../state/rebuild/anchors.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
@@ -281,7 +281,7 @@ async function isRestoreSource(
   { databases, wals, wal, pacer }: ReadableInputs,
 ): Promise<boolean> {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
-  const restored = wals.find((one) => one.wal.isRestored && one.wal.firstIndex === 1)?.wal;
+  const restored = wals.find((one) => one.wal.isRestored && one.wal.spans()[0]?.firstIndex === 1)?.wal;
   if (member || !restored) return false;
   for (const { live } of databases.filter((one) => one.member && one.live)) {
     const isPart = live!.isOpenEnded && live!.revision <= revision;
@@ -292,10 +292,13 @@ async function isRestoreSource(
   const older = databases.flatMap(({ live, member: owner }) =>
     !owner && live && live.revision < revision ? live.source : [],
   );
+  function* entries(): Generator<WalEntry> {
+    for (const span of restored!.spans().filter(isCertainSpan))
+      yield* span.entries({ after: 0, upTo: Infinity });
+  }
   const isLater = async (): Promise<boolean> => {
     for (const file of [source, ...older]) {
-      const entries = restored.entries({ after: 0, upTo: Infinity });
-      const anchors = await findAnchors(new BoltView(file), entries, pacer).catch(ignoreDamage);
+      const anchors = await findAnchors(new BoltView(file), entries(), pacer).catch(ignoreDamage);
       if ((anchors?.length ?? 0) >= ANCHORS_MIN) return true;
     }
     return false;

@@ -27,7 +27,10 @@ function fileOf(t: TestContext, bytes: Uint8Array, name = 'my input'): { path: s
 test('the hint for a wrong SHA-256 shows that all records are readable', async (t) => {
   const { path, folder } = fileOf(t, WRONG_DIGEST);
   const { findings } = await verifySnapshot(path, {}, context);
-  assert.match(runPrinted(findings[0]!.hint!, folder, 3), /records +17 from[^]*a value may be wrong/);
+  assert.match(
+    runPrinted(findings[0]!.hint!, folder, 3),
+    /records +17 from[^]*any key may be wrong or missing/,
+  );
 });
 
 test('prints working commands for a path that begins with a dash', (t) => {

@@ -1,6 +1,6 @@
 /** Inputs whose histories do not continue each other: files from both sides of a restore, and offline edits. */
 import assert from 'node:assert/strict';
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../src/input/context.ts';
@@ -10,12 +10,14 @@ import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { sealed } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
-import { copyFixture } from '../support/member-copy.ts';
+import { appendTo, copyFixture } from '../support/member-copy.ts';
+import { liveAt, readLost, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
+const SHA256_SIZE = 32;
 
 function plan(inputs: string[], options: RecoverOptions = {}): Promise<RecoverReport> {
   return recover(inputs, options, plainContext());
@@ -67,3 +69,59 @@ test('refuses one path for the backup and the losses, also through a symbolic li
   const options = { output: join(folder, 'x.db'), lost: join(folder, 'here', 'x.db') };
   await assert.rejects(plan([BACKUP], options), { code: 'usage' });
 });
+
+/** Returns a backup, and the directory of a member that was restored from it and has written 30 keys. */
+async function restored(t: TestContext, commitCount = 1): Promise<{ backup: string; dataDir: string }> {
+  // Two restores with the same flags give the same ids.
+  const [empty, first] = [join(scratch(t), 'empty.db'), join(scratch(t), 'first')];
+  writeFileSync(empty, sealed(await (await SimulatedMember.start(t)).commit()));
+  await restoreSnapshot(empty, { target: { dataDir: first }, bump: 0, token: 'same' }, plainContext());
+  const original = await SimulatedMember.open(t, 0n, readFileSync(databasePath(first)));
+  for (let i = 0; i < 3; i++) original.append(new Uint8Array());
+  original.apply(...Array.from({ length: 8 }, (_, i) => put(`old${i}`)));
+  for (let i = 1; i < commitCount; i++) {
+    await original.commit();
+    original.apply(put('one more'));
+  }
+  const [backup, dataDir] = [join(scratch(t), 'backup.db'), join(scratch(t), 'restored')];
+  writeFileSync(backup, sealed(await original.commit()));
+  await restoreSnapshot(backup, { target: { dataDir }, bump: 0, token: 'same' }, plainContext());
+  const member = await SimulatedMember.open(t, 0n, readFileSync(databasePath(dataDir)));
+  member.append(new Uint8Array());
+  for (let i = 0; i < 30; i++) {
+    const entry = member.append(put(`new${i}`, `value ${i} after the restore`));
+    appendTo(dataDir, (writer) => {
+      writer.entry(entry);
+      writer.state({ term: entry.term, vote: 0n, commit: entry.index });
+    });
+  }
+  return { backup, dataDir };
+}
+
+test('applies a restored WAL to its backup from the first entry, although it has a gap', async (t) => {
+  const { backup, dataDir } = await restored(t);
+  rmSync(databasePath(dataDir));
+  const segment = join(walPath(dataDir), readdirSync(walPath(dataDir)).sort()[0]!);
+  const bytes = readFileSync(segment);
+  bytes[bytes.indexOf('value 20 after')]! ^= 1;
+  writeFileSync(segment, bytes);
+  assert.equal((await plan([dataDir, backup])).base.index, 0);
+});
+
+// After one commit, the older meta page fits the WAL. After two, the records are salvaged.
+for (const commitCount of [1, 2])
+  test(`names the keys of an old database beside a restored WAL (commits: ${commitCount})`, async (t) => {
+    const { backup, dataDir } = await restored(t, commitCount);
+    writeFileSync(databasePath(dataDir), readFileSync(backup).subarray(0, -SHA256_SIZE));
+    const lost = join(scratch(t), 'lost.jsonl');
+    const output = join(scratch(t), 'result.db');
+    assert.equal((await plan([dataDir], { output, lost })).verdict, 'PARTIAL');
+    const kept = liveAt(versionsIn(readFileSync(output)));
+    const dropped = [...liveAt(versionsIn(readFileSync(backup))).keys()].filter((key) => !kept.has(key));
+    const named = new Set(readLost(lost).map(({ key }) => key));
+    assert.ok(dropped.length > 1);
+    assert.deepEqual(
+      dropped.filter((key) => !named.has(key)),
+      [],
+    );
+  });

@@ -109,7 +109,7 @@ test('does not let a copy confirm an altered backup', async (t) => {
   const altered = flip(await backupOf(await memberWith(t, put('account', 'balance'))), 'balance');
   const { verdict, losses } = await run(t, [fileOf(t, altered), fileOf(t, altered)]);
   assert.equal(verdict, 'PARTIAL');
-  assert.match(losses.at(-1)!.message, /a value may be wrong/);
+  assert.match(losses.at(-1)!.message, /any key may be wrong or missing/);
 });
 
 test('does not use a backup from before the member has joined', async (t) => {

@@ -49,7 +49,7 @@ export interface Audit extends Pick<AuditCase, 'losses' | 'keys' | 'limits' | 'd
 
 const NO_SOURCE: Loss = {
   kind: 'unproven',
-  message: 'a value may be wrong: the result has no undamaged source, so nothing confirms it',
+  message: 'any key may be wrong or missing: the result has no undamaged source, so nothing confirms it',
 };
 
 /**

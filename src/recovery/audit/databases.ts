@@ -57,7 +57,8 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
         ? undefined
         : placeDatabase(database, audit, { isSource, isProven: source !== undefined });
     // A salvage may have mixed the records of any two files.
-    const mayBeForeign = source ? !isSource && damage !== undefined : databases.length > 1;
+    const isSameFile = database.name === source?.witness?.name;
+    const mayBeForeign = source ? !isSource && (damage !== undefined || isSameFile) : databases.length > 1;
     if (mayBeForeign) loss ??= await findForeignRecords(database, audit);
     if (loss) {
       audit.losses.push(loss);
@@ -90,7 +91,10 @@ function isSourceOf(
  */
 async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
   const { name, member } = database;
-  if (member?.wal && audit.ownWals.has(member.wal)) return undefined;
+  const { source } = audit.claim;
+  // Only its directory ties a tree to the WAL of a restored member, and foreign records in the same file refute that tie.
+  const isTieInDoubt = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
+  if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
   await comparePuts(database, audit, 0, ({ key, revision, own, isEqual }) => {
     if (own) (isEqual ? equal : different).add(revision);
@@ -113,6 +117,7 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
     for (const key of distinct(namedKeys(wal.entries({ after: 0, upTo: result.index }), 'conflict')))
       keys.push(key);
   let live: MvccStore | undefined;
+  if (!source && !audit.claim.until) await nameDroppedKeys(audit);
   for (const database of witnesses.databases) {
     const relation = rivals.get(database);
     if (!relation && (!isDoubtful || isSourceOf(database, audit, source))) continue;
@@ -134,6 +139,27 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
     for (const key of isMixed || isForeign ? different : later) keys.push({ key, doubt: 'conflict' });
     if (!isMixed && !isForeign && isDoubtful && mayBeBranch(database, audit, different.length < newest.size))
       for (const key of different) keys.push({ key, doubt: 'other-history' });
+  }
+}
+
+/** Names the live keys of a member's intact tree that a salvage has dropped without a deletion. */
+async function nameDroppedKeys({ witnesses, result, keys, pacer }: AuditCase): Promise<void> {
+  for (const { source, member, isTreeIntact } of witnesses.databases) {
+    if (!isTreeIntact || !member?.wal) continue;
+    const rows = new BoltView(source);
+    const live = await MvccStore.open(new Overlay(result.rows), pacer);
+    const dropped = new Set<string>();
+    await eachRecord(rows, { pacer }, ({ isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
+      const key = value.subarray(keyStart, keyEnd);
+      if (isEmpty || live.has(key)) return;
+      if (isTombstone) dropped.delete(latin1(key));
+      else dropped.add(latin1(key));
+    });
+    if (dropped.size === 0) continue;
+    await eachRecord(result.rows, { pacer }, ({ isTombstone, keyStart, keyEnd }, { value }) => {
+      if (isTombstone) dropped.delete(latin1(value.subarray(keyStart, keyEnd)));
+    });
+    for (const key of dropped) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
   }
 }
 

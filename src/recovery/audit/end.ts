@@ -82,10 +82,12 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
   else if (limits.length === 0 && isMajority(behind, result.schema))
     limits.push('some directories are old copies, because most voters lack a committed entry');
-  else if (!isMajority(tied, result.schema) || !isMajority(tied, withPromotedLearners(result.schema)))
+  else if (!isMajority(tied, result.schema))
     limits.push(
       `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`,
     );
+  else if (!isMajority(tied, withPromotedLearners(result.schema)))
+    limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
 }
 
