@@ -1,19 +1,27 @@
 /**
- * Compares the leases, users and roles with the entries that changed them last, in any part of a WAL.
+ * Compares the leases, alarms, users and roles with the entries that changed them last, in any part of a WAL.
  *
  * Each such request is idempotent: whether it succeeds or finds its work done, the same fact holds afterwards. The
  * database must show that fact, unless a later entry changes it, or the request may have been refused.
  *
  * Memory grows with the users, roles and live leases, and not with the WAL.
  */
+import { isUtf8 } from 'node:buffer';
 import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Permission } from '../../format/proto/authpb.ts';
-import { ALARM_ACTION, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
+import {
+  ALARM_ACTION,
+  ALARM_TYPE,
+  type AlarmMember,
+  alarmName,
+  type InternalRaftRequest,
+} from '../../format/proto/rpcpb.ts';
 import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';
 import { isBase64, isPermissible, ROOT, Users } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
 import { damageBetween, v3RequestOf } from './writes.ts';
@@ -54,6 +62,8 @@ const userItem = (name: string): string => `user ${JSON.stringify(name)}`;
 const roleItem = (name: string): string => `role ${JSON.stringify(name)}`;
 const grantItem = (user: string, role: string): string => `${roleItem(role)} of ${userItem(user)}`;
 const leaseItem = (id: bigint): string => `lease ${formatId(BigInt.asUintN(64, id))}`;
+const alarmItem = ({ alarm, memberId }: AlarmMember): string =>
+  `alarm ${alarmName(alarm)} of member ${formatId(memberId)}`;
 const adminItems = (name: string): string[] => [userItem(name), grantItem(name, ROOT), roleItem(ROOT)];
 
 /** Reports each lease, user and role that contradicts its last entry. Throws `CorruptError` if a row does not decode. */
@@ -69,8 +79,10 @@ export async function compareAccess(subject: Subject): Promise<void> {
     [ALARMS, alarms.length > 0 ? Infinity : 0],
     [VERSION, events.findLast(({ kind }) => kind === 'version')?.index ?? 0],
   ]);
-  let period: Period = { isAuthOff: wal.whyIncomplete === undefined && wal.lastForcedIndex === 0 };
+  const isComplete = wal.whyIncomplete === undefined && wal.lastForcedIndex === 0;
+  let period: Period = { isAuthOff: isComplete };
   let lastDisable = 0;
+  const withoutEntry = new Set(isComplete ? storedItems(subject) : []);
   // etcd 3.4 can have applied entries beyond its consistent index.
   const upTo = schemaTraitsOf(schema).keepsBucketsCurrent ? consistentIndex : wal.lastIndex;
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: Math.min(upTo, lastAccessEntry) })) {
@@ -81,7 +93,8 @@ export async function compareAccess(subject: Subject): Promise<void> {
     const { header, alarm, authEnable, authDisable, leaseGrant, leaseRevoke } = request;
     if (alarm && alarm.action !== ALARM_ACTION.get && alarms.length === 0) changedAt.set(ALARMS, index);
     if (!header?.username && hasSetPassword(request, users)) period.isAuthOff = true;
-    for (const effect of effectsOf(request, users, rows)) {
+    for (const effect of [...effectsOf(request, users, rows), ...alarmEffectsOf(request, alarms)]) {
+      withoutEntry.delete(effect.item);
       const isRepeated = effect.isAddition && additions.has(effect.item);
       if (isRepeated) additions.get(effect.item)!.repeatedAt = index;
       else if (!leaseGrant && !leaseRevoke) changedAt.set(effect.item, index);
@@ -94,6 +107,14 @@ export async function compareAccess(subject: Subject): Promise<void> {
     if (authDisable)
       [period, lastDisable] = [{ isAuthOff: period.isAuthOff || header?.username === ROOT }, index];
   }
+
+  for (const item of withoutEntry)
+    sink({
+      code: 'agreement.state',
+      severity: 'lossy',
+      where: { file },
+      message: `no entry of the complete WAL creates ${item}`,
+    });
 
   const wasAuthOff = (at: Pick<Suspect, 'index' | 'period'>): boolean =>
     at.period.isAuthOff || (!isAuthEnabled && at.index > lastDisable);
@@ -124,6 +145,17 @@ export async function compareAccess(subject: Subject): Promise<void> {
   }
 }
 
+/** Returns the alarms, users and roles of the database. In a complete WAL, each of them has an entry. */
+function storedItems({ rows, schema }: Subject): string[] {
+  const namesIn = (bucket: BucketName): string[] =>
+    Array.from(rows.scan(bucket), ({ key }) => (isUtf8(key) ? Buffer.from(key).toString() : [])).flat();
+  return [
+    ...schema.alarms.filter(({ alarm }) => alarm !== ALARM_TYPE.none).map(alarmItem),
+    ...namesIn('authUsers').map(userItem),
+    ...namesIn('authRoles').map(roleItem),
+  ];
+}
+
 /** Returns whether the database has the salted hash of the request, which proves that it was not refused. */
 function hasSetPassword({ authUserAdd, authUserChangePassword }: InternalRaftRequest, users: Users): boolean {
   const { name = '', hashedPassword = '' } = authUserAdd ?? authUserChangePassword ?? {};
@@ -150,6 +182,13 @@ function effectsOf(request: InternalRaftRequest, users: Users, rows: BackendView
   if (!authEnable) return [...userEffectsOf(request, users), ...roleEffectsOf(request, users)];
   const isShown = users.isEnabled || !users.user(ROOT)?.roles.includes(ROOT);
   return [{ item: AUTHENTICATION, isShown, needs: adminItems(ROOT), permits: 'anyone' }];
+}
+
+function alarmEffectsOf({ alarm }: InternalRaftRequest, active: readonly AlarmMember[]): Effect[] {
+  if (!alarm || alarm.action === ALARM_ACTION.get || alarm.alarm === ALARM_TYPE.none) return [];
+  const item = alarmItem(alarm);
+  const isActive = active.some((one) => alarmItem(one) === item);
+  return [{ item, isShown: isActive === (alarm.action === ALARM_ACTION.activate), permits: 'anyone' }];
 }
 
 function userEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {

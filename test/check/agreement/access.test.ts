@@ -176,3 +176,15 @@ test('accepts that a password hash that is not base64 was refused', async (t) =>
   );
   assert.deepEqual(await damageIn(member, 2), []);
 });
+
+test('compares an alarm with its last entry, and requires one in a complete WAL', async (t) => {
+  const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace } });
+  const [stale, foreign] = [await memberWithAccess(t), await memberWithAccess(t)];
+  stale.apply(alarm(ALARM_ACTION.activate));
+  stale.misapply(alarm(ALARM_ACTION.deactivate));
+  assert.match((await damageIn(stale, 5)).join(), /alarm NOSPACE of member 1 contradicts entry/);
+  foreign.misapply({ authRoleList: {} }, alarm(ALARM_ACTION.activate));
+  assert.deepEqual(await damageIn(foreign, 1), [
+    'no entry of the complete WAL creates alarm NOSPACE of member 1',
+  ]);
+});
