@@ -17,6 +17,7 @@ import { MvccStore } from '../../store/mvcc/store.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction } from './case.ts';
+import { nameDroppedKeys } from './dropped-keys.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
 import { isFromStart, type ProvenSource, linkedEntries, linkEntries } from './source.ts';
 import {
@@ -139,27 +140,6 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
     for (const key of isMixed || isForeign ? different : later) keys.push({ key, doubt: 'conflict' });
     if (!isMixed && !isForeign && isDoubtful && mayBeBranch(database, audit, different.length < newest.size))
       for (const key of different) keys.push({ key, doubt: 'other-history' });
-  }
-}
-
-/** Names the live keys of a member's intact tree that a salvage has dropped without a deletion. */
-async function nameDroppedKeys({ witnesses, result, keys, pacer }: AuditCase): Promise<void> {
-  for (const { source, member, isTreeIntact } of witnesses.databases) {
-    if (!isTreeIntact || !member?.wal) continue;
-    const rows = new BoltView(source);
-    const live = await MvccStore.open(new Overlay(result.rows), pacer);
-    const dropped = new Set<string>();
-    await eachRecord(rows, { pacer }, ({ isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
-      const key = value.subarray(keyStart, keyEnd);
-      if (isEmpty || live.has(key)) return;
-      if (isTombstone) dropped.delete(latin1(key));
-      else dropped.add(latin1(key));
-    });
-    if (dropped.size === 0) continue;
-    await eachRecord(result.rows, { pacer }, ({ isTombstone, keyStart, keyEnd }, { value }) => {
-      if (isTombstone) dropped.delete(latin1(value.subarray(keyStart, keyEnd)));
-    });
-    for (const key of dropped) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
   }
 }
 

@@ -35,6 +35,14 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
   const ends = intact.filter(({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index);
+  // A restore replaces the state without any write, and only the database shows by what.
+  for (const one of isProven ? wals : []) {
+    const isShown = witnesses.databases.some(
+      ({ member, damage }) => member && member === one.member && !damage,
+    );
+    if (one.wal.isRestored && !audit.ownWals.has(one) && !isShown)
+      limits.push(`${one.name} may be of a later restore`);
+  }
   const tail = findTail(wals, ends, audit);
   if (tail) losses.push(tail);
   const gap = findGap(wals, audit);

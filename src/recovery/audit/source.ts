@@ -7,16 +7,19 @@ import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
-import { countWrites, flatten } from '../../check/agreement/writes.ts';
+import { countWrites, flatten, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
+import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../../member/replay.ts';
+import { distinct, namedKeys } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
+import { noSpace } from '../../store/apply/alarms.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { stale, denied } from '../../store/apply/permissions.ts';
@@ -213,6 +216,11 @@ function findObstacle(
   const forcedIndex = Math.max(...links.map(({ owner }) => owner.wal.lastForcedIndex));
   if (index < forcedIndex)
     return `--force-new-cluster may have replaced applied entries, up to ${forcedIndex}`;
+  const fork = findFork(links, source);
+  if (fork !== undefined) {
+    for (const key of distinct(namedKeys(linkedEntries(links), 'conflict'))) audit.keys.push(key);
+    return `it may have applied entries of the members that --force-new-cluster has removed at entry ${fork}`;
+  }
   const walTerm = first.span.termAt(index) ?? term;
   if (index > forcedIndex && walTerm !== (term ?? walTerm)) return `the WAL has another entry ${index}`;
   const unsupported = unsupportedVersionOf(source.schema, first.owner.wal);
@@ -220,6 +228,37 @@ function findObstacle(
   if (isCommitted(links.at(-1)!, audit)) return undefined;
   if (!audit.claim.keepsTail) return `entry ${audit.result.index} is not known to be committed`;
   audit.limits.push('it includes entries that are not known to be committed');
+  return undefined;
+}
+
+/**
+ * Returns the index of a forced removal that the source may have passed in the old cluster. Forced removals have no request
+ * id. They keep the term, so the removed members can have other entries with the same index and term.
+ */
+function findFork(
+  links: readonly EntryLink[],
+  { witness, schema, index, term }: ProvenSource,
+): number | undefined {
+  const isListed = (nodeId: bigint): boolean => schema.members.some(({ id }) => id === nodeId);
+  // etcd 3.4 changes leases and alarms without advancing its consistent index.
+  const mayBeAhead = (upTo: number): boolean => {
+    if (schemaTraitsOf(schema).keepsBucketsCurrent) return false;
+    for (const entry of linkedEntries(links)) {
+      if (entry.index >= upTo) break;
+      const op = writeIn(entry);
+      if (op && mustWrite(op)) return false;
+    }
+    return true;
+  };
+  for (const { owner } of witness && (!witness.member || witness.member !== links[0]!.owner.member)
+    ? links
+    : [])
+    for (const event of owner.wal.cluster.events) {
+      if (event.kind !== 'change' || event.change.id !== 0n) continue;
+      if (event.change.type !== CONF_CHANGE_TYPE.removeNode || !isListed(event.change.nodeId)) continue;
+      const isSameTerm = (term ?? owner.wal.termAt(event.index)) === owner.wal.termAt(event.index);
+      if (event.index <= index ? isSameTerm : mayBeAhead(event.index)) return event.index;
+    }
   return undefined;
 }
 
@@ -334,7 +373,23 @@ async function replayAndCompare(
     audit.limits.push(
       `only the roles in ${source.witness!.name} show that etcd refused entry ${refused.index}`,
     );
+  const blocked = isCovered
+    ? undefined
+    : replayed!.rejected.find(({ reason }) => reason === noSpace().message);
+  if (blocked && !areAlarmsLogged(links[0]!, source))
+    audit.doubt ??= `only the alarms in ${source.witness!.name} show that etcd refused entry ${blocked.index}`;
   return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
+}
+
+/** Returns whether the WAL holds the entry that raised each alarm of the source. */
+function areAlarmsLogged({ span }: EntryLink, { schema, index }: ProvenSource): boolean {
+  let open = schema.alarms;
+  for (const entry of open.length > 0 ? span.entries({ after: 0, upTo: index }) : []) {
+    const raised = requestIn(entry)?.alarm;
+    if (raised?.action !== ALARM_ACTION.activate) continue;
+    open = open.filter(({ alarm, memberId }) => alarm !== raised.alarm || memberId !== raised.memberId);
+  }
+  return open.length === 0;
 }
 
 function reportGuards(
