@@ -5,10 +5,10 @@ import { checkAgreement } from '../../check/agreement.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { OTHER_WRITES } from '../../check/agreement/writes.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
-import { isCertainSpan } from '../../member/effective-wal.ts';
+import { type EntryRange, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import type { BaseKind } from '../../state/base.ts';
 import type { PlacedState } from '../../state/comparison.ts';
-import type { AffectedKey, Loss } from '../../state/losses.ts';
+import { type AffectedKey, distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import type { Until } from '../../state/until.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { Version } from '../../store/versions.ts';
@@ -81,6 +81,20 @@ export async function findContradiction(
   const comparison = await checkAgreement(subject).catch(ignoreDamage);
   if (comparison?.hasComparedAllKeys) absentWrites?.splice(0);
   return first;
+}
+
+/** Names the keys that the entries of some WALs can write. */
+export function nameKeysOf(
+  wals: readonly WalWitness[],
+  range: EntryRange,
+  doubt: AffectedKey['doubt'],
+  { keys }: AuditCase,
+): void {
+  function* entries(): Generator<WalEntry> {
+    for (const span of wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan)))
+      yield* span.entries(range);
+  }
+  for (const key of distinct(namedKeys(entries(), doubt))) keys.push(key);
 }
 
 /** Formats a range of entries for a message. */

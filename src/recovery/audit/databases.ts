@@ -16,7 +16,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, findContradiction } from './case.ts';
+import { type AuditCase, findContradiction, nameKeysOf } from './case.ts';
 import { nameDroppedKeys } from './dropped-keys.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
 import { isFromStart, type ProvenSource, linkedEntries, linkEntries } from './source.ts';
@@ -319,6 +319,9 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
     });
   const isOtherHistory = conflicts.size >= FOREIGN_RECORDS_MIN || !shareMember(state.schema, result.schema);
   for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  // The WAL beside this database may have been applied to the source.
+  if (isOtherHistory && database.member?.wal)
+    nameKeysOf([database.member.wal], { after: source.index, upTo: result.index }, 'replayed', audit);
   for (const other of await findDisputedKeys(result.rows, isOtherHistory ? [state.rows] : [], pacer))
     if (!conflicts.has(latin1(other.key))) keys.push(other);
   return false;

@@ -17,7 +17,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, describeEntries } from './case.ts';
+import { type AuditCase, describeEntries, nameKeysOf } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
 import type { MemberWitness, WalWitness } from './witnesses.ts';
 
@@ -26,6 +26,8 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   const { witnesses, result, claim, losses, limits } = audit;
   const wals = witnesses.wals.filter((one) => !isProven || isOfHistory(one, audit));
   if (claim.until) return;
+  const foreign = witnesses.wals.filter((one) => !wals.includes(one));
+  nameKeysOf(foreign, { after: 0, upTo: Infinity }, 'not-applied', audit);
   const later = (reason: string): void =>
     void losses.push({
       kind: 'later-writes',
@@ -41,7 +43,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
       ({ member, damage }) => member && member === one.member && !damage,
     );
     if (one.wal.isRestored && !audit.ownWals.has(one) && !isShown)
-      limits.push(`${one.name} may be of a later restore`);
+      later(`${one.name} may be of a later restore`);
   }
   const tail = findTail(wals, ends, audit);
   if (tail) losses.push(tail);

@@ -16,7 +16,6 @@ import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.t
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import { type Replay, replayEntries } from '../../member/replay.ts';
-import { distinct, namedKeys } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
 import { noSpace } from '../../store/apply/alarms.ts';
@@ -33,7 +32,7 @@ import { MvccStore } from '../../store/mvcc/store.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
-import { type AuditCase, findContradiction, ACCOUNT_WRITES } from './case.ts';
+import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf } from './case.ts';
 import { GuardCheck } from './guards.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
@@ -72,6 +71,7 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
   const problem =
     obstacle ?? (await findWeakTie(links!, source, audit)) ?? (await replayAndCompare(links!, source, audit));
   if (problem === undefined) return source;
+  nameKeysOf(audit.witnesses.wals, { after: index, upTo: audit.result.index }, 'replayed', audit);
   const message = `the result does not provably follow from ${witness?.name ?? EMPTY_NAME}: ${problem}`;
   return void audit.losses.push({ kind: 'unproven', message });
 }
@@ -217,10 +217,8 @@ function findObstacle(
   if (index < forcedIndex)
     return `--force-new-cluster may have replaced applied entries, up to ${forcedIndex}`;
   const fork = findFork(links, source);
-  if (fork !== undefined) {
-    for (const key of distinct(namedKeys(linkedEntries(links), 'conflict'))) audit.keys.push(key);
+  if (fork !== undefined)
     return `it may have applied entries of the members that --force-new-cluster has removed at entry ${fork}`;
-  }
   const walTerm = first.span.termAt(index) ?? term;
   if (index > forcedIndex && walTerm !== (term ?? walTerm)) return `the WAL has another entry ${index}`;
   const unsupported = unsupportedVersionOf(source.schema, first.owner.wal);
