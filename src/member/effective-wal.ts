@@ -327,6 +327,11 @@ export function isCertainSpan({ found }: EntrySpan): boolean {
   return found?.isTied ?? true;
 }
 
+/** Yields the entries of a range from all spans that are certainly records of the WALs. */
+export function* certainEntries(wals: readonly EffectiveWal[], range: EntryRange): Generator<WalEntry> {
+  for (const wal of wals) for (const span of wal.spans().filter(isCertainSpan)) yield* span.entries(range);
+}
+
 function termIn(runs: readonly Run[], index: number): number | undefined {
   const run = runs.findLast(({ firstIndex }) => firstIndex <= index);
   return run && index <= run.lastIndex ? run.term : undefined;

@@ -7,7 +7,7 @@ import { isForeignWal } from '../check/agreement/position.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
-import { isCertainSpan, type WalEntry } from '../member/effective-wal.ts';
+import { certainEntries, isCertainSpan } from '../member/effective-wal.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import { findAnchors } from '../state/rebuild/anchors.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
@@ -292,13 +292,10 @@ async function isRestoreSource(
   const older = databases.flatMap(({ live, member: owner }) =>
     !owner && live && live.revision < revision ? live.source : [],
   );
-  function* entries(): Generator<WalEntry> {
-    for (const span of restored!.spans().filter(isCertainSpan))
-      yield* span.entries({ after: 0, upTo: Infinity });
-  }
   const isLater = async (): Promise<boolean> => {
     for (const file of [source, ...older]) {
-      const anchors = await findAnchors(new BoltView(file), entries(), pacer).catch(ignoreDamage);
+      const entries = certainEntries([restored], { after: 0, upTo: Infinity });
+      const anchors = await findAnchors(new BoltView(file), entries, pacer).catch(ignoreDamage);
       if ((anchors?.length ?? 0) >= ANCHORS_MIN) return true;
     }
     return false;

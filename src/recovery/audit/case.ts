@@ -5,7 +5,7 @@ import { checkAgreement } from '../../check/agreement.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { OTHER_WRITES } from '../../check/agreement/writes.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
-import { type EntryRange, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
+import { certainEntries, type EntryRange, isCertainSpan } from '../../member/effective-wal.ts';
 import type { BaseKind } from '../../state/base.ts';
 import type { PlacedState } from '../../state/comparison.ts';
 import { type AffectedKey, distinct, type Loss, namedKeys } from '../../state/losses.ts';
@@ -90,11 +90,11 @@ export function nameKeysOf(
   doubt: AffectedKey['doubt'],
   { keys }: AuditCase,
 ): void {
-  function* entries(): Generator<WalEntry> {
-    for (const span of wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan)))
-      yield* span.entries(range);
-  }
-  for (const key of distinct(namedKeys(entries(), doubt))) keys.push(key);
+  const entries = certainEntries(
+    wals.map(({ wal }) => wal),
+    range,
+  );
+  for (const key of distinct(namedKeys(entries, doubt))) keys.push(key);
 }
 
 /** Formats a range of entries for a message. */

@@ -11,11 +11,13 @@ import type { AuditCase } from './case.ts';
 /** The lease of each `latin1` key, or 0n. */
 type Leases = Map<string, bigint>;
 
+/** Adds these keys to the uncertain keys of the audit. */
 export async function nameDroppedKeys(audit: AuditCase): Promise<void> {
   const { witnesses, result, keys, pacer } = audit;
+  let opened: MvccStore | undefined;
   for (const { source, member, isTreeIntact } of witnesses.databases) {
     if (!isTreeIntact || !member?.wal) continue;
-    const live = await MvccStore.open(new Overlay(result.rows), pacer);
+    const live = (opened ??= await MvccStore.open(new Overlay(result.rows), pacer));
     const dropped: Leases = new Map();
     await eachRecord(new BoltView(source), { pacer }, (record, { value }) => {
       const key = value.subarray(record.keyStart, record.keyEnd);

@@ -237,6 +237,8 @@ function findFork(
   links: readonly EntryLink[],
   { witness, schema, index, term }: ProvenSource,
 ): number | undefined {
+  const isOwnDatabase = witness?.member !== undefined && witness.member === links[0]!.owner.member;
+  if (!witness || isOwnDatabase) return undefined;
   const isListed = (nodeId: bigint): boolean => schema.members.some(({ id }) => id === nodeId);
   // etcd 3.4 changes leases and alarms without advancing its consistent index.
   const mayBeAhead = (upTo: number): boolean => {
@@ -248,9 +250,7 @@ function findFork(
     }
     return true;
   };
-  for (const { owner } of witness && (!witness.member || witness.member !== links[0]!.owner.member)
-    ? links
-    : [])
+  for (const { owner } of links)
     for (const event of owner.wal.cluster.events) {
       if (event.kind !== 'change' || event.change.id !== 0n) continue;
       if (event.change.type !== CONF_CHANGE_TYPE.removeNode || !isListed(event.change.nodeId)) continue;
