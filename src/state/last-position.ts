@@ -1,5 +1,6 @@
 /** Finds how far a damaged database had got, from all of its pages. */
 import type { Source } from '../bytes/disk/source.ts';
+import { isForeignWal } from '../check/agreement/position.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
 import { eachPage, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
@@ -93,8 +94,13 @@ export function endsBeforeCompaction(source: Source): boolean {
   return lastRecordRevision(new BoltFile(source)) < compactRevisionOf(readMarks(new BoltFile(source)));
 }
 
-/** Returns whether the previous commit has applied a later entry of the WAL than the last one, whose root is then stale. */
+/**
+ * Returns whether the previous commit is further on the WAL than the last one, whose root is then stale. A root from before
+ * a restore is not on the WAL at all, whatever its index.
+ */
 export function hasStaleRoot(live: SchemaState, older: SchemaState | undefined, wal: EffectiveWal): boolean {
   const index = older?.consistentIndex ?? 0;
-  return index > (live.consistentIndex ?? 0) && wal.termAt(index) === (older!.term ?? -1);
+  if (!older || wal.termAt(index) !== (older.term ?? -1)) return false;
+  const isRenumbered = isForeignWal({ schema: live, wal }) && !isForeignWal({ schema: older, wal });
+  return isRenumbered || index > (live.consistentIndex ?? 0);
 }

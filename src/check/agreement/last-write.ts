@@ -104,7 +104,7 @@ export async function checkLastWrite(
     const request = v3RequestOf(entry);
     const op = writeOf(request);
     if (request && changesAccess(request)) forget(known, request);
-    if (!op) continue;
+    if (!op || wal.unverifiedIndexes.includes(index)) continue;
     const { header, leaseRevoke } = request!;
     if (flatten(op).some(({ requestPut }) => (last.grants.get(requestPut?.lease ?? 0n) ?? 0) > index))
       continue;
@@ -125,7 +125,8 @@ export async function checkLastWrite(
   for (const entry of wal.entries({ after: newest ? after : Math.max(floorIndex, entries.after), upTo })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const id = v3RequestOf(entry)?.leaseRevoke?.id;
-    const key = id === undefined ? undefined : await trial.findOrphan(id);
+    const isUsable = id !== undefined && !wal.unverifiedIndexes.includes(entry.index);
+    const key = isUsable ? await trial.findOrphan(id) : undefined;
     if (key) return lostWrite({ index: entry.index, key, revision });
   }
   return undefined;

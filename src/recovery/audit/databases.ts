@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { damageBetween, v3RequestOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
@@ -87,8 +87,8 @@ function isSourceOf(
 }
 
 /**
- * Returns a loss if the readable records of a database differ from the result in more than damage explains: they
- * have other keys at the same revisions, or most of them have other values.
+ * Returns a loss if the readable records of a database differ from the result in more than damage explains: one has
+ * another key and another value at the same position, several have other keys, or most have other values.
  */
 async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
   const { name, member } = database;
@@ -97,12 +97,18 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
   const isTieInDoubt = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
   if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
-  await comparePuts(database, audit, 0, ({ key, revision, own, isEqual }) => {
+  let hasOtherWrite = false;
+  await comparePuts(database, audit, 0, ({ key, value, revision, own, isEqual }) => {
     if (own) (isEqual ? equal : different).add(revision);
-    if (own && latin1(keyValue.decode(own).key) !== key) renamed.add(revision);
+    const other = own && !isEqual ? keyValue.decode(own) : undefined;
+    if (!other || latin1(other.key) === key) return;
+    renamed.add(revision);
+    hasOtherWrite ||= compareBytes(other.value, value) !== 0 && !damageBetween(other.value, value);
   });
   const isExplained =
-    renamed.size < FOREIGN_RECORDS_MIN && different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
+    !hasOtherWrite &&
+    renamed.size < FOREIGN_RECORDS_MIN &&
+    different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
   const message = `the readable records of ${name} are of another history`;
   return isExplained ? undefined : { kind: 'history', message };
 }
@@ -173,6 +179,7 @@ function mayBeBranch(
 interface ComparedPut {
   /** The key as `latin1`. */
   key: string;
+  value: Uint8Array;
   revision: number;
   /** The record that the result has at this position. */
   own: Uint8Array | undefined;
@@ -191,7 +198,8 @@ async function comparePuts(
     if (revision <= after) return true;
     const own = result.rows.get('key', row.key);
     const isEqual = own !== undefined && compareBytes(own, row.value) === 0;
-    onPut({ key: latin1(keyValue.decode(row.value).key), revision, own, isEqual });
+    const { key, value } = keyValue.decode(row.value);
+    onPut({ key: latin1(key), value, revision, own, isEqual });
     return ++count < COMPARED_RECORDS_MAX;
   };
   // A page scan does not find a small bucket, which lies inside the root page.

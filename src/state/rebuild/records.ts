@@ -198,7 +198,13 @@ class History implements SpeculationBase {
         matches[at] === 'key' &&
         (!row.given.key || compareBytes(valueOf(row.value), valueOf(old!.value)) !== 0),
     );
-    const isRefuted = isAssumed && matches.some((match) => match === 'key' || match === 'value');
+    // Damage keeps the size of a value, and a record outside of the tree may continue in a page of another time.
+    const mayBeDamaged = ({ row, old }: (typeof pairs)[number]): boolean =>
+      valueOf(row.value).length === valueOf(old!.value).length &&
+      this.#job.isDoubtful?.(decodeInto(this.#record, old!).main) === true;
+    const isRefuted =
+      isAssumed &&
+      pairs.some((pair, at) => matches[at] === 'key' || (matches[at] === 'value' && !mayBeDamaged(pair)));
     if (wrongKeyCount > WRONG_KEYS_MAX || isUndecided || isRefuted) {
       for (const row of stored.values()) this.#index(row);
       this.#isFromStart = false;
