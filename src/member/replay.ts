@@ -7,6 +7,7 @@
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
 import { Applier, type ApplierOptions, type Outcome } from '../store/apply/applier.ts';
+import { RestrictedError, type Restriction } from '../store/apply/rejected.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
@@ -36,6 +37,8 @@ export interface RejectedEntry {
   index: number;
   what: Outcome['what'];
   reason: string;
+  /** Set if an alarm or the access rights were the reason. */
+  restriction?: Restriction;
 }
 
 export interface Replay {
@@ -124,7 +127,12 @@ export async function replayEntries(
       if (!keepsHistory) compaction?.finish();
       counts.set(what, (counts.get(what) ?? 0) + 1);
       if (rejection && !READ_ONLY_REQUESTS.includes(what))
-        rejected.push({ index, what, reason: rejection.message });
+        rejected.push({
+          index,
+          what,
+          reason: rejection.message,
+          ...(rejection instanceof RestrictedError && { restriction: rejection.restriction }),
+        });
       if (isDisputed && !READ_ONLY_REQUESTS.includes(what))
         disputed.push({ index, what, reason: rejection?.message ?? DISPUTED_EFFECTS[what]! });
       if (bypassed && !READ_ONLY_REQUESTS.includes(what))

@@ -18,10 +18,9 @@ import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '.
 import { type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
-import { noSpace } from '../../store/apply/alarms.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
-import { stale, denied } from '../../store/apply/permissions.ts';
+import type { Restriction } from '../../store/apply/rejected.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -357,25 +356,20 @@ async function replayAndCompare(
     audit.guessedIndex = first.index;
     return void losses.push({ kind: 'entries', message });
   }
-  const outdated = replayed!.rejected.find(({ reason }) => reason === stale().message);
+  const firstRefusedBy = (wanted: Restriction): number | undefined =>
+    replayed!.rejected.find(({ restriction }) => restriction === wanted)?.index;
+  const name = source.witness?.name;
+  const outdated = firstRefusedBy('auth-revision');
   if (outdated && !(await isAuthRevisionConfirmed(links, source, pacer))) {
-    const message = `etcd may have applied entry ${outdated.index}: only the auth revision of ${source.witness!.name} refuses it, and no entry confirms that revision`;
-    audit.guessedIndex = outdated.index;
+    const message = `etcd may have applied entry ${outdated}: only the auth revision of ${name} refuses it, and no entry confirms that revision`;
+    audit.guessedIndex = outdated;
     return void losses.push({ kind: 'entries', message });
   }
   if (guards && !first) reportGuards(guards, source, audit);
-  const refused = isCovered
-    ? undefined
-    : replayed!.rejected.find(({ reason }) => reason === denied().message);
-  if (refused)
-    audit.limits.push(
-      `only the roles in ${source.witness!.name} show that etcd refused entry ${refused.index}`,
-    );
-  const blocked = isCovered
-    ? undefined
-    : replayed!.rejected.find(({ reason }) => reason === noSpace().message);
+  const [denied, blocked] = isCovered ? [] : [firstRefusedBy('permission'), firstRefusedBy('alarm')];
+  if (denied) audit.limits.push(`only the roles in ${name} show that etcd refused entry ${denied}`);
   if (blocked && !areAlarmsLogged(links[0]!, source))
-    audit.doubt ??= `only the alarms in ${source.witness!.name} show that etcd refused entry ${blocked.index}`;
+    audit.doubt ??= `only the alarms in ${name} show that etcd refused entry ${blocked}`;
   return await findDifferentRow(replayed!.rows, result.rows, COMPARED_BUCKETS, pacer);
 }
 

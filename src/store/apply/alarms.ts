@@ -11,7 +11,7 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import type { Backend } from '../backend/backend.ts';
 import { costOf } from './quota.ts';
-import { rejected } from './rejected.ts';
+import { RestrictedError } from './rejected.ts';
 
 const CORRUPT_REFUSES: readonly RequestName[] = [
   'range',
@@ -25,7 +25,7 @@ const CORRUPT_REFUSES: readonly RequestName[] = [
 
 /** Returns the rejection for an exceeded quota. */
 export function noSpace(): ToolError {
-  return rejected('etcdserver: mvcc: database space exceeded');
+  return new RestrictedError('alarm', 'etcdserver: mvcc: database space exceeded');
 }
 
 export class Alarms {
@@ -72,7 +72,7 @@ export class Alarms {
     if (this.#active.length === 0) return;
     const isActive = (type: number): boolean => type === (onlyType ?? type) && this.list(type).length > 0;
     if (CORRUPT_REFUSES.includes(name) && isActive(ALARM_TYPE.corrupt))
-      throw rejected('etcdserver: corrupt cluster');
+      throw new RestrictedError('alarm', 'etcdserver: corrupt cluster');
     if (costOf(request) > 0 && isActive(ALARM_TYPE.nospace)) throw noSpace();
   }
 }

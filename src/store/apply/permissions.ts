@@ -13,7 +13,7 @@ import type {
 } from '../../format/proto/rpcpb.ts';
 import { intervalOf, type KeyInterval, pointOf } from './key-intervals.ts';
 import type { Leases } from './leases.ts';
-import { rejected } from './rejected.ts';
+import { rejected, RestrictedError } from './rejected.ts';
 import { ROOT, type Users } from './users.ts';
 
 type Kind = 'read' | 'write';
@@ -150,12 +150,13 @@ export class Principal {
 
 const emptyName = (): Error => rejected('etcdserver: user name is empty');
 /** Returns the rejection for a missing permission. */
-export const denied = (): Error => rejected('etcdserver: permission denied');
+const denied = (): Error => new RestrictedError('permission', 'etcdserver: permission denied');
 /**
  * Returns the rejection for an outdated auth revision. The revision is outdated if users or roles changed after the
  * token was issued, or while the request was running.
  */
-export const stale = (): Error => rejected('etcdserver: revision of auth store is old');
+export const stale = (): Error =>
+  new RestrictedError('auth-revision', 'etcdserver: revision of auth store is old');
 
 /** Returns the signature for the server's own requests. */
 export function signatureOfRoot({ revision }: Users): Signature {

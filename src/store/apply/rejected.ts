@@ -13,6 +13,19 @@ export function rejected(text: string): ToolError {
   return new ToolError('apply.rejected', text);
 }
 
+/** A state of the cluster that forbids a request which is valid in itself. */
+export type Restriction = 'alarm' | 'permission' | 'auth-revision';
+
+/** A rejection because of a restriction. */
+export class RestrictedError extends ToolError {
+  readonly restriction: Restriction;
+
+  constructor(restriction: Restriction, text: string) {
+    super('apply.rejected', text);
+    this.restriction = restriction;
+  }
+}
+
 /** Returns whether an error means that the request was refused and had no effect. */
 export function isRejection(error: unknown): error is ToolError {
   return error instanceof ToolError && REJECTION_CODES.includes(error.code);

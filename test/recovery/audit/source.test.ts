@@ -35,19 +35,19 @@ test('does not continue a backup of the old cluster with the WAL of a forced mem
   assert.match(losses.map(({ message }) => message).join(), /that --force-new-cluster has removed/);
 });
 
-test('doubts a put that is refused by an alarm from before the WAL', async (t) => {
-  const member = await SimulatedMember.start(t);
-  member.apply(...puts(3), {
-    alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.nospace },
+for (const type of ['nospace', 'corrupt'] as const)
+  test(`doubts a put that is refused by alarm ${type.toUpperCase()} from before the WAL`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    const alarm = { memberId: 1n, alarm: ALARM_TYPE[type] };
+    member.apply(...puts(3), { alarm: { ...alarm, action: ALARM_ACTION.activate } });
+    const raisedAt = member.lastIndex;
+    member.apply({ authRoleList: {} }, { authRoleList: {} });
+    const database = await member.commit();
+    member.apply(put('refused'), { alarm: { ...alarm, action: ALARM_ACTION.deactivate } });
+    const verdictFrom = async (firstIndex: number): Promise<string> =>
+      (await recover([await member.directory({ database, firstIndex })], {}, plainContext())).verdict;
+    assert.deepEqual(
+      [await verdictFrom(raisedAt), await verdictFrom(raisedAt + 1)],
+      ['COMPLETE', 'CONSISTENT'],
+    );
   });
-  const raisedAt = member.lastIndex;
-  member.apply({ authRoleList: {} }, { authRoleList: {} });
-  const database = await member.commit();
-  member.apply(put('refused'));
-  const verdictFrom = async (firstIndex: number): Promise<string> =>
-    (await recover([await member.directory({ database, firstIndex })], {}, plainContext())).verdict;
-  assert.deepEqual(
-    [await verdictFrom(raisedAt), await verdictFrom(raisedAt + 1)],
-    ['COMPLETE', 'CONSISTENT'],
-  );
-});
