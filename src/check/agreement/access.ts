@@ -66,11 +66,49 @@ const alarmItem = ({ alarm, memberId }: AlarmMember): string =>
   `alarm ${alarmName(alarm)} of member ${formatId(memberId)}`;
 const adminItems = (name: string): string[] => [userItem(name), grantItem(name, ROOT), roleItem(ROOT)];
 
+/** The last changes of the leases, alarms, users and roles in a WAL. */
+interface AccessLog {
+  /** The effects that the database lacks, by item. */
+  suspects: Map<string, Suspect>;
+  /** Index of the last entry that can have changed each item. */
+  changedAt: Map<string, number>;
+  /** The items of the database that a complete WAL lacks. */
+  withoutEntry: Set<string>;
+  wasAuthOff(at: Pick<Suspect, 'index' | 'period'>): boolean;
+}
+
 /** Reports each lease, user and role that contradicts its last entry. Throws `CorruptError` if a row does not decode. */
 export async function compareAccess(subject: Subject): Promise<void> {
-  const { file, rows, schema, wal, sink, onAbsentWrite, pacer } = subject;
-  const { consistentIndex = 0, isAuthEnabled, alarms, authRevision = 0 } = schema;
+  const { file, rows, schema, sink, onAbsentWrite } = subject;
   const users = new Users(new Overlay(rows));
+  const { suspects, changedAt, withoutEntry, wasAuthOff } = await readAccessLog(subject, users);
+  const report = (message: string): void =>
+    sink({ code: 'agreement.state', severity: 'lossy', where: { file }, message });
+  for (const item of withoutEntry) report(`no entry of the complete WAL creates ${item}`);
+  for (const suspect of suspects.values()) {
+    const { item, index, header, needs = [], permits = 'admin' } = suspect;
+    const isUnchanged = (name: string): boolean => (changedAt.get(name) ?? 0) <= index;
+    const { username = '', authRevision: seenRevision = 0 } = header ?? {};
+    const isAdmin =
+      username === ROOT ||
+      (users.rightsOf(username)?.isRoot === true && adminItems(username).every(isUnchanged));
+    // The keys of a lease decide whether another user may revoke it.
+    if (permits === 'current admin' && username !== '')
+      onAbsentWrite?.({ index, key: '', needsRefusal: true });
+    const isPermitted = {
+      anyone: true,
+      admin: isAdmin,
+      'current admin': isAdmin && seenRevision >= (schema.authRevision ?? 0),
+      'no one': false,
+    }[permits];
+    if (needs.every(isUnchanged) && (wasAuthOff(suspect) || isPermitted))
+      report(`the state of ${item} contradicts entry ${index} of the WAL`);
+  }
+}
+
+async function readAccessLog(subject: Subject, users: Users): Promise<AccessLog> {
+  const { rows, schema, wal, pacer } = subject;
+  const { consistentIndex = 0, isAuthEnabled, alarms } = schema;
   const suspects = new Map<string, Suspect>();
   /** The first addition of each user and role since its last deletion, and the index of the last one. */
   const additions = new Map<string, Pick<Suspect, 'index' | 'header' | 'period'> & { repeatedAt: number }>();
@@ -108,41 +146,13 @@ export async function compareAccess(subject: Subject): Promise<void> {
       [period, lastDisable] = [{ isAuthOff: period.isAuthOff || header?.username === ROOT }, index];
   }
 
-  for (const item of withoutEntry)
-    sink({
-      code: 'agreement.state',
-      severity: 'lossy',
-      where: { file },
-      message: `no entry of the complete WAL creates ${item}`,
-    });
-
   const wasAuthOff = (at: Pick<Suspect, 'index' | 'period'>): boolean =>
     at.period.isAuthOff || (!isAuthEnabled && at.index > lastDisable);
   // A repeated addition has an effect only if the first one was refused.
   for (const [item, first] of additions)
     if (first.repeatedAt > 0 && !wasAuthOff(first) && first.header?.username !== ROOT)
       changedAt.set(item, first.repeatedAt);
-
-  for (const suspect of suspects.values()) {
-    const { item, index, header, needs = [], permits = 'admin' } = suspect;
-    const isUnchanged = (name: string): boolean => (changedAt.get(name) ?? 0) <= index;
-    const { username = '', authRevision: seenRevision = 0 } = header ?? {};
-    const isAdmin =
-      username === ROOT ||
-      (users.rightsOf(username)?.isRoot === true && adminItems(username).every(isUnchanged));
-    // The keys of a lease decide whether another user may revoke it.
-    if (permits === 'current admin' && username !== '')
-      onAbsentWrite?.({ index, key: '', needsRefusal: true });
-    const isPermitted = {
-      anyone: true,
-      admin: isAdmin,
-      'current admin': isAdmin && seenRevision >= authRevision,
-      'no one': false,
-    }[permits];
-    if (!needs.every(isUnchanged) || !(wasAuthOff(suspect) || isPermitted)) continue;
-    const message = `the state of ${item} contradicts entry ${index} of the WAL`;
-    sink({ code: 'agreement.state', severity: 'lossy', where: { file }, message });
-  }
+  return { suspects, changedAt, withoutEntry, wasAuthOff };
 }
 
 /** Returns the alarms, users and roles of the database. In a complete WAL, each of them has an entry. */
