@@ -82,11 +82,12 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
         kind: 'bucket',
         message: `a lease, user or role may be old or missing: ${damage.message}`,
       });
-  const damage = databases.flatMap(({ name, damage, live }) =>
-    damage || !live
-      ? `${name} is damaged: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
-      : [],
-  );
+  const damage = databases.flatMap(({ name, damage, live, digest }) => {
+    const state = digest === 'good' ? 'matches its SHA-256, but contradicts another input' : 'is damaged';
+    return damage || !live
+      ? `${name} ${state}: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
+      : [];
+  });
   const disputed = await findDisputedKeys(result.rows, rival ? [rival.rows] : [], pacer);
   const inGap = behindGap ? await findKeysInGap(result, inputs) : [];
   return {

@@ -98,7 +98,12 @@ test('does not take a deletion alone as proof', async (t) => {
 
 test('does not dismiss a backup of another history as damaged', async (t) => {
   const backup = await backupOf(t, await branch(t, 'a', 5));
-  await assertDoubted(/backup.db differs in/, backup, await walOf(await branch(t, 'b', 20)));
+  const wal = await walOf(await branch(t, 'b', 20));
+  await assertDoubted(/backup.db differs in/, backup, wal);
+  assert.match(
+    (await plan(backup, wal)).warnings.join(),
+    /^[^,]*backup.db matches its SHA-256, but contradicts/,
+  );
 });
 
 test('does not drop a member in favor of a backup of another history', async (t) => {
