@@ -12,8 +12,9 @@ import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
-import type { Version } from '../store/versions.ts';
+import { knownVersion, TRAITS, type Version } from '../store/versions.ts';
 import type { EffectiveWal, WalEntry } from './effective-wal.ts';
+import { Reapplication } from './reapplication.ts';
 
 /** Requests that never change the state. */
 const READ_ONLY_REQUESTS: readonly Outcome['what'][] = [
@@ -31,6 +32,8 @@ const DISPUTED_EFFECTS: Partial<Record<Outcome['what'], string>> = {
   authRoleGrantPermission: 'the role has several permissions for that key, in an unknown order',
   authUserChangePassword: 'only etcd 3.4 accepts the empty password at a login',
 };
+
+const REAPPLIED = 'etcd 3.4 may have applied it again at a restart, with later leases or alarms';
 
 /** A request that was rejected and had no effect. Every member rejects it in the same way. */
 export interface RejectedEntry {
@@ -51,7 +54,7 @@ export interface Replay {
   rejected: RejectedEntry[];
   /** Requests that this version applies at a replay, but that the running member may have rejected. */
   ambiguous: RejectedEntry[];
-  /** Requests whose outcome depends on the release of etcd, such as those that only earlier patch releases apply. */
+  /** Requests whose outcome depends on the release of etcd or on a restart. Earlier patch releases lack checks. */
   disputed: RejectedEntry[];
   /** Index of the last WAL entry. Entries after `to` are not known to be committed. */
   lastIndex: number;
@@ -118,12 +121,22 @@ export async function replayEntries(
   const rejected: RejectedEntry[] = [];
   const ambiguous: RejectedEntry[] = [];
   const disputed: RejectedEntry[] = [];
+  let reapplication: Reapplication | undefined;
   for (const entry of select(applier)) {
     const { index, at } = entry;
     const usual = REPLAY_RULES[versionAt?.(index) ?? version];
     const rules = keepsTxnReads ? { ...usual, dropsTxnReads: false } : usual;
     try {
-      const { what, rejection, bypassed, isDisputed, compaction } = applier.apply(entry, at, rules);
+      const { revision } = keys;
+      const outcome = applier.apply(entry, at, rules);
+      const { what, rejection, bypassed, isDisputed, compaction } = outcome;
+      const mayRepeat = keys.revision === revision && repeatsEntries(applier);
+      reapplication = mayRepeat ? (reapplication ?? new Reapplication()) : undefined;
+      const repeated = reapplication?.add(entry, outcome);
+      if (repeated) {
+        disputed.push({ ...repeated, reason: REAPPLIED });
+        reapplication = undefined;
+      }
       if (!keepsHistory) compaction?.finish();
       counts.set(what, (counts.get(what) ?? 0) + 1);
       if (rejection && !READ_ONLY_REQUESTS.includes(what))
@@ -146,6 +159,12 @@ export async function replayEntries(
   }
   const to = applier.consistentIndex;
   return { from, to, counts, rejected, ambiguous, disputed, revisionBefore, revision: keys.revision };
+}
+
+/** Returns whether a member of the cluster may apply entries again when it restarts. */
+function repeatsEntries({ cluster }: Applier): boolean {
+  const version = knownVersion(cluster.version ?? '');
+  return version !== undefined && !TRAITS[version].keepsBucketsCurrent;
 }
 
 /**

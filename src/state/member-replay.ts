@@ -83,7 +83,7 @@ export function describeDisputed({ disputed }: Pick<Replay, 'disputed'>): string
   const [first] = disputed;
   return (
     first &&
-    `the outcome of ${plural(disputed.length, 'request')} depends on the release of etcd, first entry ${first.index} (${first.reason})`
+    `the outcome of ${plural(disputed.length, 'request')} depends on the release of etcd or on a restart, first entry ${first.index} (${first.reason})`
   );
 }
 

@@ -22,6 +22,7 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAbsentWrites } from './absent-writes.ts';
 import { ACCOUNT_WRITES, type AuditCase, type RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
+import { auditEarlyLeases } from './early-rows.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
 import { auditSecondSource } from './second-source.ts';
@@ -113,6 +114,7 @@ async function auditClaim(
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
   if (source && isRolledBack(source, audit)) await auditRollback(source, audit);
+  else if (source?.witness) auditEarlyLeases(audit, source);
   const { losses, keys, limits, guessedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
   if (losses.length > 0) await nameDisputedKeys(audit, source);

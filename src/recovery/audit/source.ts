@@ -11,7 +11,7 @@ import { countWrites, flatten, mustWrite } from '../../check/agreement/writes.ts
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
@@ -19,7 +19,6 @@ import { type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
 import type { Applier } from '../../store/apply/applier.ts';
-import { leaseKey } from '../../store/apply/leases.ts';
 import type { Restriction } from '../../store/apply/rejected.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -32,6 +31,7 @@ import { startsHistory } from '../../store/schema/origin.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
 import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf } from './case.ts';
+import { findReapplied } from './early-rows.ts';
 import { GuardCheck } from './guards.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
@@ -335,9 +335,11 @@ async function replayAndCompare(
     (await MvccStore.open(rows, pacer)).pending?.finish();
     return await compare();
   }
-  const reapplied = findReapplied(links, source);
-  if (reapplied !== undefined) {
-    const message = `etcd may have rejected entry ${reapplied}, because etcd 3.4 stores leases and alarms ahead of its consistent index`;
+  // The source can hold the effects of entries after the result too.
+  const rest = { ...links.at(-1)!, after: result.index, upTo: Infinity };
+  const reapplied = source.witness && findReapplied(linkedEntries([...links, rest]), source);
+  if (reapplied !== undefined && reapplied <= result.index) {
+    const message = `entry ${reapplied} may have had another outcome, because etcd 3.4 stores leases and alarms ahead of its consistent index`;
     audit.guessedIndex = reapplied;
     return void losses.push({ kind: 'entries', message });
   }
@@ -414,35 +416,6 @@ async function isAuthRevisionConfirmed(
     if (entry.index <= index && ACCOUNT_WRITES.some((name) => request?.[name])) reached++;
   }
   return reached >= (schema.authRevision ?? 0);
-}
-
-/** Returns the index of a request that may succeed only because the source holds the effect of a later entry. */
-function findReapplied(
-  links: readonly EntryLink[],
-  { rows, schema, witness }: ProvenSource,
-): number | undefined {
-  if (!witness || schemaTraitsOf(schema).keepsBucketsCurrent) return undefined;
-  /** The first put with each lease, or 0 once an entry has granted or revoked it. */
-  const firstUses = new Map<bigint, number>();
-  /** The first request that NOSPACE refuses, and the first one that CORRUPT refuses. */
-  const firstRefused: Partial<Record<number, number>> = {};
-  let mayHaveAlarm = schema.alarms.length > 0;
-  for (const entry of linkedEntries(links)) {
-    const op = writeIn(entry);
-    const puts = (op ? flatten(op) : []).flatMap(({ requestPut }) => requestPut ?? []);
-    for (const { lease } of puts) if (!firstUses.has(lease)) firstUses.set(lease, entry.index);
-    const { leaseGrant, leaseRevoke, alarm } = requestIn(entry) ?? {};
-    const grows = puts.length > 0 || (leaseGrant && !rows.get('lease', leaseKey(leaseGrant.id)));
-    if (grows) firstRefused[ALARM_TYPE.nospace] ??= entry.index;
-    if (grows || op) firstRefused[ALARM_TYPE.corrupt] ??= entry.index;
-    const use = leaseGrant && firstUses.get(leaseGrant.id);
-    if (use && rows.get('lease', leaseKey(leaseGrant.id))) return use;
-    if (leaseGrant ?? leaseRevoke) firstUses.set((leaseGrant ?? leaseRevoke)!.id, 0);
-    const refused = alarm?.action === ALARM_ACTION.deactivate && firstRefused[alarm.alarm];
-    if (refused && !mayHaveAlarm) return refused;
-    mayHaveAlarm ||= alarm !== undefined && alarm.action !== ALARM_ACTION.get;
-  }
-  return undefined;
 }
 
 export function* linkedEntries(links: readonly EntryLink[]): Generator<WalEntry> {

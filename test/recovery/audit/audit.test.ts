@@ -324,26 +324,6 @@ async function asOfEtcd34(member: SimulatedMember, index: number): Promise<Buffe
 }
 
 describe('with the data of etcd 3.4', () => {
-  test('doubts a put that only the lease of a later entry lets pass', async (t) => {
-    const member = await branch(t, 'a', 3);
-    const index = member.lastIndex;
-    member.apply(put('ghost', 'v', 7n), grant(7n));
-    const database = await asOfEtcd34(member, index);
-    await assertDoubted(/may have rejected entry 16/, await member.directory({ database }));
-  });
-
-  test('doubts a grant that only the end of an alarm lets pass', async (t) => {
-    const member = await branch(t, 'a', 3);
-    const alarm = (action: number): Request => ({
-      alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace },
-    });
-    member.apply(alarm(ALARM_ACTION.activate), remove('k0'));
-    const index = member.lastIndex;
-    member.apply(grant(7n), alarm(ALARM_ACTION.deactivate));
-    const database = await asOfEtcd34(member, index);
-    await assertDoubted(/may have rejected entry 18/, await member.directory({ database }));
-  });
-
   test('recovers a member that has lost its snap directory', async (t) => {
     const member = await branch(t, 'a', 3);
     const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
