@@ -17,6 +17,7 @@ import { emptyDatabase } from '../store/empty-database.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
 import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
+import { findReapplied } from './audit/early-rows.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
 import { lastWritesOf, leadsTo, shareMember } from '../state/shared-history.ts';
@@ -113,6 +114,11 @@ async function candidateOf(
       return undefined;
     // The base is read again without checks of its values, so a new read error must not yield zeros.
     const rows = new BoltView(tree === database.live ? database.file : database.strictOlder());
+    const { wal } = readable;
+    // A complete WAL shows the first outcome of the entries that this state would apply a second time.
+    const isComplete = wal.isFromStart && wal.reach({ index: 0, term: undefined }) === wal.lastIndex;
+    if (isComplete && findReapplied(wal.entriesIn(point.index, wal.lastIndex), { rows, schema: tree.schema }))
+      return undefined;
     const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
     return isRestoredFrom ? asRestored(base) : base;
   };

@@ -74,7 +74,7 @@ interface AccessLog {
   changedAt: Map<string, number>;
   /** The items of the database that a complete WAL lacks. */
   withoutEntry: Set<string>;
-  wasAuthOff(at: Pick<Suspect, 'index' | 'period'>): boolean;
+  wasAuthOff: (at: Pick<Suspect, 'index' | 'period'>) => boolean;
 }
 
 /** Reports each lease, user and role that contradicts its last entry. Throws `CorruptError` if a row does not decode. */

@@ -14,7 +14,7 @@ import type { AuditCase } from './case.ts';
 /** Returns the index of a request whose outcome may differ, because the source holds the effect of a later entry. */
 export function findReapplied(
   entries: Iterable<WalEntry>,
-  { rows, schema }: PlacedState,
+  { rows, schema }: Pick<PlacedState, 'rows' | 'schema'>,
 ): number | undefined {
   if (schemaTraitsOf(schema).keepsBucketsCurrent) return undefined;
   /** The first put with each lease, or 0 once an entry has granted or revoked it. */

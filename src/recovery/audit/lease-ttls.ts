@@ -20,7 +20,8 @@ export async function auditLeaseTtls(
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { leaseGrant: grant, leaseRevoke } = v3RequestOf(entry) ?? {};
-    if (leaseRevoke && entry.index <= index && rows.get('lease', leaseKey(leaseRevoke.id))) {
+    const isApplied = wal.cluster.lastAlarmChange < entry.index && entry.index <= index;
+    if (leaseRevoke && isApplied && rows.get('lease', leaseKey(leaseRevoke.id))) {
       revoked.add(leaseRevoke.id);
       confirmed.delete(leaseRevoke.id);
     }

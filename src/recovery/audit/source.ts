@@ -133,6 +133,10 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
     const isCompared = witness && (isTied || !isForeign);
     const found = isCompared && (await findContradiction(source, one, pacer, absentWrites.get(one)));
     if (!found) continue;
+    // etcd 3.4 can have changed its leases after the end of a shorter copy of its WAL.
+    const isShorter = wal.lastIndex < (witness.member?.wal?.wal.lastIndex ?? 0);
+    const isAboutLeases = found.code === 'agreement.state' && found.where.key === undefined;
+    if (isShorter && isAboutLeases && !schemaTraitsOf(schema).keepsBucketsCurrent) continue;
     losses.push({
       kind: ownWals.has(one) ? 'unproven' : 'history',
       message: `${witness.name} contradicts ${one.name}: ${found.message}`,

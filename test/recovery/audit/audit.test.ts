@@ -365,6 +365,18 @@ test('doubts a lease that has kept its TTL although it was granted again', async
   await assertDoubted(/another TTL than its grant/, await member.directory({ firstIndex: 5 }));
 });
 
+test('accepts a lease whose revocation and second grant an alarm has refused', async (t) => {
+  const member = await branch(t, 'a', 3);
+  const alarm = { memberId: 1n, alarm: ALARM_TYPE.corrupt };
+  member.apply(
+    { leaseGrant: { id: 4n, ttl: 99_999n } },
+    { alarm: { ...alarm, action: ALARM_ACTION.activate } },
+  );
+  member.apply({ leaseRevoke: { id: 4n } }, { leaseGrant: { id: 4n, ttl: 5555n } });
+  member.apply({ alarm: { ...alarm, action: ALARM_ACTION.deactivate } }, put('later'));
+  await assertProven(await member.directory());
+});
+
 test('does not take an empty backup for an older one without evidence', async (t) => {
   const [member, recreated] = [await branch(t, 'a', 3), await SimulatedMember.start(t)];
   const { verdict, limits } = await plan(await member.directory(), await backupOf(t, recreated));

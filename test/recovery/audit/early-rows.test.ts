@@ -32,10 +32,10 @@ async function startWith(t: TestContext, requests: Request[]): Promise<Simulated
 }
 
 /** Returns a directory whose consistent index is that of the last change of keys. */
-async function stop(member: SimulatedMember, index: number): Promise<string> {
+async function stop(member: SimulatedMember, index: number, firstIndex = 1): Promise<string> {
   for (const name of ['storageVersion', 'term', 'confState']) member.backend.delete('meta', text(name));
   member.backend.put('meta', text('consistent_index'), encodeIndex(index));
-  return await member.directory();
+  return await member.directory({ firstIndex });
 }
 
 function publishAttributes(member: SimulatedMember): void {
@@ -49,13 +49,13 @@ const lossesOf = async (input: string): Promise<string> =>
 
 for (const [title, [before, after, position]] of Object.entries(UNSTABLE))
   describe(`for ${title}`, () => {
-    test('doubts a replay on the database, but not one from the start', async (t) => {
+    test('doubts the directory only if its WAL is purged', async (t) => {
       const member = await startWith(t, before);
       const index = member.lastIndex;
       member.apply(...after);
-      const dataDir = await stop(member, index);
+      const dataDir = await stop(member, index, 5);
       assert.match(await lossesOf(dataDir), new RegExp(`entry ${index + position} may have had another`));
-      assert.equal(await lossesOf(walPath(dataDir)), '');
+      assert.equal(await lossesOf(await stop(member, index)), '');
     });
 
     test('doubts a replay across a restart, unless a change of keys precedes it', async (t) => {
@@ -90,4 +90,13 @@ test('does not claim COMPLETE at an entry whose successors have changed the stor
   );
   assert.equal(verdict, 'CONSISTENT');
   assert.match(limits.join(), /the leases may be those of a later entry/);
+});
+
+test('accepts an old copy whose WAL ends before the revocation of a lease', async (t) => {
+  const member = await startWith(t, [grant(7n), put('last')]);
+  const index = member.lastIndex;
+  const old = await stop(member, index);
+  member.apply(REVOKE);
+  const { verdict, losses } = await recover([old, await stop(member, index)], {}, plainContext());
+  assert.deepEqual({ verdict, losses }, { verdict: 'COMPLETE', losses: [] });
 });
