@@ -6,6 +6,7 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { role, user } from '../format/proto/authpb.ts';
 import { alarmName, ALARM_TYPE, type AlarmMember } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
+import { findPeerUrlProblem } from '../member/membership.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
@@ -180,6 +181,8 @@ function checkMembership(state: SchemaState, report: Report): void {
   }
   const seen = new Map<string, bigint>();
   for (const member of members) {
+    const problem = members.length > 1 && findPeerUrlProblem(member);
+    if (problem) report('schema.membership', 'lossy', problem, 'members');
     for (const url of member.peerUrls) {
       const other = seen.get(url);
       if (other !== undefined)

@@ -12,6 +12,7 @@ import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../format/proto/
 import type { V2Request } from '../format/proto/v2pb.ts';
 import { quickPut } from '../format/wal/quick-put.ts';
 import type { WalEvent } from '../format/wal/reader.ts';
+import { OutdatedUsers } from './outdated-users.ts';
 
 /** An entry that concerns the cluster. */
 export type ClusterEvent = { index: number } & (
@@ -48,6 +49,8 @@ export class ClusterLog {
   lastAccessEntry = 0;
   /** Index of the last compaction request for each revision. */
   readonly compactions = new Map<number, number>();
+  /** The users that a permission check of etcd 3.5 can see in an earlier state. */
+  readonly outdatedUsers = new OutdatedUsers();
 
   /** Processes the next WAL event. Throws `proto.malformed` for an entry that does not decode. */
   add(event: WalEvent): void {
@@ -88,6 +91,7 @@ export class ClusterLog {
     }
     if (!request.txn && /^(?:auth|lease|alarm)/.test(requestName(request) ?? ''))
       this.lastAccessEntry = Math.max(this.lastAccessEntry, index);
+    this.outdatedUsers.add(request, index);
     if (request.compaction) this.compactions.set(Number(request.compaction.revision), index);
     const { clusterVersionSet, clusterMemberAttrSet, downgradeInfoSet, downgradeVersionTest } = request;
     if (clusterVersionSet) this.events.push({ index, kind: 'version', version: clusterVersionSet.ver });

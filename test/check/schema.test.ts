@@ -351,6 +351,8 @@ describe('rows that decode but that etcd refuses or misuses', () => {
   const downgrade = (target: string, enabled = true): DatabaseSpec =>
     cluster({ downgrade: JSON.stringify({ 'target-version': target, enabled }) });
   const learner = memberRow({ ...MEMBER, isLearner: true });
+  const withPeer = (peerUrls: string[]): DatabaseSpec =>
+    members(memberRow(MEMBER), memberRow({ ...OTHER, peerUrls }));
   const rows: Array<[title: string, spec: DatabaseSpec, code?: string]> = [
     ['a downgrade without a target', downgrade(''), 'schema.downgrade'],
     ['a downgrade target without a patch number', downgrade('3.5'), 'schema.downgrade'],
@@ -362,6 +364,8 @@ describe('rows that decode but that etcd refuses or misuses', () => {
     ['a cluster version ahead of the storage version', cluster({ clusterVersion: '3.7.0' })],
     ['storage version 3.5.0', meta({ storageVersion: text('3.5.0') }), 'schema.version'],
     ['the only voter marked as a learner', members(learner), 'schema.membership'],
+    ['a member without a peer URL', withPeer([]), 'schema.membership'],
+    ['an invalid peer URL', withPeer(['httt://a:1']), 'schema.membership'],
     ['a learner beside a voter', members(learner, memberRow(OTHER))],
     [
       'the stale learner flag of 3.5',

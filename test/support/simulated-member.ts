@@ -68,11 +68,11 @@ export class SimulatedMember {
   }
 
   /** Starts a cluster of one member. The first request becomes entry 3. */
-  static async start(t: Scope, member = MEMBER): Promise<SimulatedMember> {
+  static async start(t: Scope, member = MEMBER, version = '3.6.0'): Promise<SimulatedMember> {
     const started = await SimulatedMember.open(t, member.id);
     const addition = confChange.encode({ nodeId: member.id, context: encodeMember(member) });
     started.applier.apply(started.append(addition, ENTRY_TYPE.confChange));
-    started.apply({ clusterVersionSet: { ver: '3.6.0' } });
+    started.apply({ clusterVersionSet: { ver: version } });
     return started;
   }
 

@@ -23,6 +23,7 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { mayHaveSeenOldUser } from './restrictions.ts';
 import type { Subject } from './subject.ts';
 import { damageBetween, v3RequestOf } from './writes.ts';
 
@@ -91,7 +92,9 @@ export async function compareAccess(subject: Subject): Promise<void> {
     const { username = '', authRevision: seenRevision = 0 } = header ?? {};
     const isAdmin =
       username === ROOT ||
-      (users.rightsOf(username)?.isRoot === true && adminItems(username).every(isUnchanged));
+      (users.rightsOf(username)?.isRoot === true &&
+        adminItems(username).every(isUnchanged) &&
+        !mayHaveSeenOldUser(subject, suspect));
     // The keys of a lease decide whether another user may revoke it.
     if (permits === 'current admin' && username !== '')
       onAbsentWrite?.({ index, key: '', needsRefusal: true });

@@ -23,6 +23,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AlignmentInput } from './alignment.ts';
+import { mayHaveSeenOldUser } from './restrictions.ts';
 import type { Subject } from './subject.ts';
 import { canProduce, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
 
@@ -86,6 +87,7 @@ export async function checkLastWrite(
   if (
     newest &&
     isUnchanged &&
+    !mayHaveSeenOldUser(subject, { ...newest, index: newestIndex! }) &&
     !trial.permits({ ...newest, ...(txn && { txn }) }) &&
     (await isNewestCertain())
   ) {
@@ -112,7 +114,9 @@ export async function checkLastWrite(
       header?.username === ROOT &&
       header.authRevision >= Math.min(known.authRevisionMax, schema.authRevision ?? 0);
     const mayBeRefused =
-      (index < last.alarm && !known.hasNoAlarm) || (index < last.auth && !known.isAuthOff && !isCurrentRoot);
+      mayHaveSeenOldUser(subject, { header, index }) ||
+      (index < last.alarm && !known.hasNoAlarm) ||
+      (index < last.auth && !known.isAuthOff && !isCurrentRoot);
     if (leaseRevoke) continue;
     const checks = { alarms: index > last.alarm, auth: index > last.auth };
     if (mayBeRefused && (await doubtfulTrial?.writes(entry, checks))) reportAbsent(index, op);

@@ -14,6 +14,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import type { Stored } from '../../store/mvcc/stored-cache.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { writesOfOldUsers } from './restrictions.ts';
 import type { Subject } from './subject.ts';
 
 /** Size of the largest WAL to rebuild from. A rebuild keeps its state in memory and is slower than other checks. */
@@ -47,7 +48,8 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   });
   // A rejected request has no certain outcome, because etcd changed its permission checks in patch releases.
   const hasDenials = replay.counts.has('authEnable') && replay.rejected.length > 0;
-  const isCertain = replay.ambiguous.length + replay.disputed.length === 0 && !hasDenials;
+  const [ofOldUser] = writesOfOldUsers({ schema, wal }, wal.entries({ after: 0, upTo }), 0);
+  const isCertain = replay.ambiguous.length + replay.disputed.length === 0 && !hasDenials && !ofOldUser;
   let isEqual = true;
 
   const report = (row: Stored | string, problem: string): void => {

@@ -10,9 +10,9 @@ import {
   type RequestOp,
   type AlarmMember,
 } from '../../format/proto/rpcpb.ts';
-import { parseUrls } from '../../format/urls.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
+import { findPeerUrlProblem } from '../../member/membership.ts';
 import { entriesToApply } from '../../member/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES, type ReplayRules } from '../../store/apply/replay-rules.ts';
@@ -146,9 +146,5 @@ function tryChange(entry: WalEntry, { applier, ownId }: Trial): string | undefin
   if (id !== nodeId) return `the change of ${member} holds the data of member ${formatId(id)}`;
   // A member does not connect to itself.
   if (isPromote || id === ownId) return undefined;
-  parseUrls(
-    peerUrls,
-    (why) => new CorruptError('apply.confchange', `${member} has an invalid peer URL: ${why}`),
-  );
-  return peerUrls.length === 0 ? `${member} has no peer URL` : undefined;
+  return findPeerUrlProblem({ id, peerUrls });
 }

@@ -7,6 +7,7 @@ import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
+import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
 import { countWrites, flatten, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
@@ -481,5 +482,9 @@ export async function replayLinks(
     }
   }
   const replay = await replayEntries(rows, select, options).catch(ignoreDamage);
-  return replay && { ...replay, rows };
+  if (!replay) return undefined;
+  const ofOldUsers = links.flatMap((link) => [
+    ...writesOfOldUsers({ ...source, wal: link.owner.wal }, linkedEntries([link]), links[0]!.after),
+  ]);
+  return { ...replay, disputed: [...replay.disputed, ...ofOldUsers], rows };
 }

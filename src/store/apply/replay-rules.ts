@@ -24,6 +24,8 @@ export interface ReplayRules {
   hashesEmptyPassword?: boolean;
   /** Whether raising an alarm of an unknown type stops etcd, also at each later start. Seen in etcd 3.5. */
   panicsOnUnknownAlarm?: boolean;
+  /** Whether a permission check can see an old row of its user; see `member/outdated-users.ts`. */
+  mayReadOldUsers?: boolean;
 }
 
 export const REPLAY_RULES: Record<Version, ReplayRules> = {
@@ -38,6 +40,7 @@ export const REPLAY_RULES: Record<Version, ReplayRules> = {
     alarmReplacesChecks: true,
     mayGrantEmptyRange: true,
     panicsOnUnknownAlarm: true,
+    mayReadOldUsers: true,
   },
   '3.6': { dropsTxnReads: true, alarmReplacesChecks: false },
   '3.7': { dropsTxnReads: false, alarmReplacesChecks: false },

@@ -26,8 +26,8 @@ const UNSTABLE: Record<string, [Request[], Request[], number]> = {
 };
 
 async function startWith(t: TestContext, requests: Request[]): Promise<SimulatedMember> {
-  const member = await SimulatedMember.start(t);
-  member.apply({ clusterVersionSet: { ver: '3.4.0' } }, ...puts(3), ...requests);
+  const member = await SimulatedMember.start(t, MEMBER, '3.4.0');
+  member.apply(...puts(3), ...requests);
   return member;
 }
 
