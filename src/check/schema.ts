@@ -1,9 +1,17 @@
 /** The schema layer of verify: required buckets, fields of `meta`, membership, alarms, users, versions. */
 import { latin1 } from '../bytes/memory/order.ts';
 import { decodeString } from '../bytes/text/go-text.ts';
-import type { ErrorCode, Finding, FindingSink, Severity, Where } from '../errors.ts';
+import {
+  type ErrorCode,
+  type Finding,
+  type FindingSink,
+  ignoreDamage,
+  type Severity,
+  type Where,
+} from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { role, user } from '../format/proto/authpb.ts';
+import { decodeObject } from '../format/proto/member-json.ts';
 import { alarmName, ALARM_TYPE, type AlarmMember } from '../format/proto/rpcpb.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { findPeerUrlProblem } from '../member/membership.ts';
@@ -275,23 +283,53 @@ function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void
   }
 }
 
-/** Reports user and role rows that etcd would never write. Rows that do not decode are reported by `decodeSchema`. */
-function checkMessages(walk: DatabaseWalk, report: Report): void {
-  const isWhole = {
-    authUsers: (value: Uint8Array): boolean => isCanonical(user, value),
-    authRoles: (value: Uint8Array): boolean => isCanonical(role, value),
+/** Returns a test for the field names of a JSON row. Go ignores an unknown field, and takes the intended one as absent. */
+const hasOnlyFields =
+  (...names: string[]) =>
+  (value: Uint8Array): boolean => {
+    try {
+      return Object.keys(decodeObject(value, {})).every((name) => names.includes(name));
+    } catch (error) {
+      return ignoreDamage(error) ?? true;
+    }
   };
-  for (const [bucket, holds] of Object.entries(isWhole)) {
+
+/** The rows that can decode although etcd would never write them. Without `key`, a test applies to the whole bucket. */
+const ROW_FORMS: Array<{
+  bucket: BucketName;
+  key?: string;
+  code: ErrorCode;
+  holds: (value: Uint8Array) => boolean;
+}> = [
+  { bucket: 'authUsers', code: 'schema.auth', holds: (value) => isCanonical(user, value) },
+  { bucket: 'authRoles', code: 'schema.auth', holds: (value) => isCanonical(role, value) },
+  {
+    bucket: 'members',
+    code: 'schema.membership',
+    holds: hasOnlyFields('id', 'peerURLs', 'isLearner', 'name', 'clientURLs'),
+  },
+  {
+    bucket: 'meta',
+    key: 'confState',
+    code: 'schema.conf-state',
+    holds: hasOnlyFields('voters', 'learners', 'voters_outgoing', 'learners_next', 'auto_leave'),
+  },
+  {
+    bucket: 'cluster',
+    key: DOWNGRADE,
+    code: 'schema.downgrade',
+    holds: hasOnlyFields('target-version', 'enabled'),
+  },
+];
+
+/** Reports the rows that etcd would never write. Rows that do not decode are reported by `decodeSchema`. */
+function checkMessages(walk: DatabaseWalk, report: Report): void {
+  for (const { bucket, key, code, holds } of ROW_FORMS) {
     for (const row of walk.rows.get(bucket) ?? []) {
-      if (holds(row.value)) continue;
-      const name = JSON.stringify(Buffer.from(row.key).toString('latin1'));
+      if ((key !== undefined && key !== latin1(row.key)) || holds(row.value)) continue;
+      const name = JSON.stringify(latin1(row.key));
       const where = { ...placeOf(row), bucket, field: `key ${name}` };
-      report(
-        'schema.auth',
-        'lossy',
-        `bucket ${bucket}, key ${name}: the row is not one that etcd writes`,
-        where,
-      );
+      report(code, 'lossy', `bucket ${bucket}, key ${name}: the row is not one that etcd writes`, where);
     }
   }
 }

@@ -351,6 +351,8 @@ describe('rows that decode but that etcd refuses or misuses', () => {
   const downgrade = (target: string, enabled = true): DatabaseSpec =>
     cluster({ downgrade: JSON.stringify({ 'target-version': target, enabled }) });
   const learner = memberRow({ ...MEMBER, isLearner: true });
+  const [key, value] = memberRow({ ...OTHER, isLearner: true });
+  const renamed = text(Buffer.from(value).toString().replace('isLearner', 'i{Learner'));
   const withPeer = (peerUrls: string[]): DatabaseSpec =>
     members(memberRow(MEMBER), memberRow({ ...OTHER, peerUrls }));
   const rows: Array<[title: string, spec: DatabaseSpec, code?: string]> = [
@@ -366,6 +368,9 @@ describe('rows that decode but that etcd refuses or misuses', () => {
     ['the only voter marked as a learner', members(learner), 'schema.membership'],
     ['a member without a peer URL', withPeer([]), 'schema.membership'],
     ['an invalid peer URL', withPeer(['httt://a:1']), 'schema.membership'],
+    ['an unknown field of a member', members(memberRow(MEMBER), [key, renamed]), 'schema.membership'],
+    ['an unknown field of confState', meta({ confState: text('{"vote2s":[1]}') }), 'schema.conf-state'],
+    ['an unknown field of a downgrade', cluster({ downgrade: '{"enabmed":true}' }), 'schema.downgrade'],
     ['a learner beside a voter', members(learner, memberRow(OTHER))],
     [
       'the stale learner flag of 3.5',

@@ -11,8 +11,8 @@ import { scanLastPosition } from '../../state/last-position.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import type { AuditCase } from './case.ts';
-import { isCopy } from './databases.ts';
 import type { ProvenSource } from './source.ts';
+import { isCopy } from './witnesses.ts';
 
 /** Records a loss for the writes that must have succeeded, and a doubt for one that only a refusal can explain. */
 export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource): Promise<void> {

@@ -34,7 +34,7 @@ import { scanPuts } from '../../state/last-position.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import type { DatabaseWitness, WalWitness } from './witnesses.ts';
+import { type DatabaseWitness, isCopy, type WalWitness } from './witnesses.ts';
 
 /** Number of records of a damaged database that are looked up in the result. */
 const COMPARED_RECORDS_MAX = 100_000;
@@ -212,11 +212,6 @@ async function comparePuts(
   }
   if (damage !== undefined)
     await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
-}
-
-/** Returns whether two files hold the same commit of one database. */
-export function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
-  return source.size === other?.source.size && isDeepStrictEqual(metas?.live, other.metas?.live);
 }
 
 /** Returns a loss if the database is later than the result, or of a history that the result does not descend from. */

@@ -35,7 +35,7 @@ import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf } from '.
 import { findReapplied } from './early-rows.ts';
 import { GuardCheck } from './guards.ts';
 import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
-import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
+import { type DatabaseWitness, findDamage, isCopy, type WalWitness } from './witnesses.ts';
 
 /** The state that the result is derived from. */
 export interface ProvenSource extends PlacedState {
@@ -117,7 +117,12 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
   const lastWrites = lastWritesOf(rows, revision);
   for (const one of witnesses.wals) {
     const { wal, member } = one;
-    const isOwn = member !== undefined && member === witness?.member;
+    // An empty WAL has no content that could tie it to its copy.
+    const isEmptyCopy =
+      wal.spans().length === 0 &&
+      witness?.member?.wal?.wal.spans().length === 0 &&
+      witnesses.databases.some((other) => other.member === member && isCopy(other, witness));
+    const isOwn = member !== undefined && (member === witness?.member || isEmptyCopy);
     const isForeign = schemaTraitsOf(schema).keepsBucketsCurrent && isForeignWal({ schema, wal });
     const isTied =
       source.index === 0

@@ -1,4 +1,5 @@
 /** Reads the inputs of a recovery again, and records what each of them shows on its own. Damage is never an error. */
+import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import { FileSource, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
@@ -177,6 +178,11 @@ async function examineDatabase(
     ),
     index: Math.max(schema?.consistentIndex ?? 0, scannedIndex ?? 0),
   };
+}
+
+/** Returns whether two files hold the same commit of one database. */
+export function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
+  return source.size === other?.source.size && isDeepStrictEqual(metas?.live, other.metas?.live);
 }
 
 /** Checks every page and row of the live tree. Returns the first damage. */
