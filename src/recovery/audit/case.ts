@@ -51,6 +51,8 @@ export interface AuditCase {
   limits: string[];
   /** Why the result may lack an earlier write. It makes the verdict CONSISTENT at best, and goes into the origin record. */
   doubt?: string | undefined;
+  /** The last entry that is known to be committed. It is set only if the result has later writes. */
+  committedIndex?: number | undefined;
   /** The first applied entry whose outcome is unknown. */
   guessedIndex?: number | undefined;
   pacer: Pacer;

@@ -19,7 +19,7 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction, nameKeysOf } from './case.ts';
 import { nameDroppedKeys } from './dropped-keys.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
-import { isFromStart, type ProvenSource, linkedEntries, linkEntries } from './source.ts';
+import { isFromStart, type ProvenSource, linkedEntries, linkEntries, stateBeforeTail } from './source.ts';
 import {
   ACCOUNT_BUCKETS,
   findConflictingKeys,
@@ -43,8 +43,26 @@ const FOREIGN_RECORDS_MIN = 3;
 
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */
 export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
+  const { witnesses, result, ownWals, losses } = audit;
+  const confirmedRevision = await compareDatabases(witnesses.databases, audit, source);
+  const committed = source && losses.length === 0 ? await stateBeforeTail(source, audit) : undefined;
+  if (!committed) return confirmedRevision;
+  // A tail can outnumber the entries that have replaced it, so a database without that tail must precede its start.
+  const lacksTail = ({ member }: DatabaseWitness): boolean => {
+    const term = member?.wal && ownWals.has(member.wal) ? member.wal.wal.termAt(result.index) : undefined;
+    return term === undefined || term !== (result.term ?? term);
+  };
+  const others = witnesses.databases.filter((one) => !one.origin && lacksTail(one));
+  await compareDatabases(others, { ...audit, result: committed, limits: [] }, source);
+  return confirmedRevision;
+}
+
+async function compareDatabases(
+  databases: readonly DatabaseWitness[],
+  audit: AuditCase,
+  source: ProvenSource | undefined,
+): Promise<number> {
   let confirmedRevision = 0;
-  const { databases } = audit.witnesses;
   for (const database of databases) {
     const { origin, damage } = database;
     if (!source && database.name === audit.claim.restoredFrom) continue;
@@ -431,7 +449,9 @@ async function isRefutedByWal(
   const lastWrites = lastWritesOf(state.rows, state.revision);
   for (const one of ownWals) {
     const isTied = one === member?.wal || leadsTo(one.wal, lastWrites, state);
-    const found = isTied ? await findContradiction(state, one, pacer) : undefined;
+    // Without a term, the database may have applied the entries that have replaced a tail.
+    const isComparable = one === member?.wal || state.term !== undefined || state.index <= one.wal.commit;
+    const found = isTied && isComparable ? await findContradiction(state, one, pacer) : undefined;
     // etcd 3.4 can have changed its leases after the end of another copy of the WAL.
     const mayBeLater = one !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;
     if (found && !(mayBeLater && found.where.key === undefined)) return true;

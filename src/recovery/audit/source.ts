@@ -70,7 +70,10 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
     : 'no WAL that is provably of its history holds the entries without a gap';
   const problem =
     obstacle ?? (await findWeakTie(links!, source, audit)) ?? (await replayAndCompare(links!, source, audit));
-  if (problem === undefined) return source;
+  if (problem === undefined) {
+    audit.result.term ??= links!.at(-1)?.span.termAt(audit.result.index) ?? source.term;
+    return source;
+  }
   nameKeysOf(audit.witnesses.wals, { after: index, upTo: audit.result.index }, 'replayed', audit);
   const message = `the result does not provably follow from ${witness?.name ?? EMPTY_NAME}: ${problem}`;
   return void audit.losses.push({ kind: 'unproven', message });
@@ -104,7 +107,10 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
     witness.damage ??
     (original && `it may be a copy of ${original.name}, which fails its SHA-256`) ??
     (source!.kind === 'older' ? 'its last commit is unusable' : undefined);
-  return { ...placeState(new BoltView(file!), name), witness: { ...witness, damage } };
+  const state = placeState(new BoltView(file!), name);
+  // etcd 3.4 stores no term, but a member applies only the entries of its own WAL.
+  const term = state.term ?? witness.member?.wal?.wal.termAt(state.index);
+  return { ...state, term, witness: { ...witness, damage } };
 }
 
 /**
@@ -221,9 +227,11 @@ function findObstacle(
 ): string | undefined {
   const [first] = links;
   if (!first) return undefined;
-  const { index, term } = source;
+  const { index, term, witness } = source;
   const forcedIndex = Math.max(...links.map(({ owner }) => owner.wal.lastForcedIndex));
-  if (index < forcedIndex)
+  // A member's current database has every replaced entry that it has applied.
+  const isCurrent = witness?.member?.wal === first.owner && witness.damage === undefined;
+  if (index < forcedIndex && !isCurrent)
     return `--force-new-cluster may have replaced applied entries, up to ${forcedIndex}`;
   const fork = findFork(links, source);
   if (fork !== undefined)
@@ -235,6 +243,7 @@ function findObstacle(
   if (isCommitted(links.at(-1)!, audit)) return undefined;
   if (!audit.claim.keepsTail) return `entry ${audit.result.index} is not known to be committed`;
   audit.limits.push('it includes entries that are not known to be committed');
+  audit.committedIndex = Math.max(index, lastCommitted(links.at(-1)!, audit));
   return undefined;
 }
 
@@ -286,9 +295,8 @@ async function findWeakTie(
   return `only ${plural(anchors.length, 'write')} of the WAL can show that both are from the same restore`;
 }
 
-/** Returns whether the last write of the link is committed, or is certain to be as soon as the cluster runs. */
-function isCommitted({ span, after, upTo }: EntryLink, { result, witnesses, ownWals }: AuditCase): boolean {
-  const term = span.termAt(upTo)!;
+/** Returns the last entry up to the end of the link that a hard state or a database shows to be committed. */
+function lastCommitted({ span, upTo }: EntryLink, { witnesses, ownWals }: AuditCase): number {
   const agreed = (other: EntrySpan, index: number): number =>
     other.termAt(Math.min(index, upTo)) === span.termAt(Math.min(index, upTo)) ? Math.min(index, upTo) : 0;
   const spans = [...ownWals].flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
@@ -301,11 +309,16 @@ function isCommitted({ span, after, upTo }: EntryLink, { result, witnesses, ownW
       other.termAt(consistentIndex) === (at ?? -1) ? agreed(other, consistentIndex) : 0,
     ),
   ]);
-  if (
-    countWrites(span.entries({ after: Math.max(after, ...commits), upTo })) === 0 &&
-    Math.max(...commits) >= after
-  )
-    return true;
+  return Math.max(...commits);
+}
+
+/** Returns whether the last write of the link is committed, or is certain to be as soon as the cluster runs. */
+function isCommitted(link: EntryLink, audit: AuditCase): boolean {
+  const { span, after, upTo } = link;
+  const { result, ownWals } = audit;
+  const term = span.termAt(upTo)!;
+  const commit = lastCommitted(link, audit);
+  if (commit >= after && countWrites(span.entries({ after: commit, upTo })) === 0) return true;
   // A later leader that lacks the entry would replace it, even on a majority.
   if (
     [...ownWals].some(
@@ -459,6 +472,21 @@ function versionsOf(
     index < last
       ? knownVersion(changes.findLast((one) => one.index <= index)?.version ?? stored ?? '')
       : undefined;
+}
+
+/** Returns the state before the entries of the result that are not known to be committed, if it has any. */
+export async function stateBeforeTail(
+  source: ProvenSource,
+  audit: AuditCase,
+): Promise<PlacedState | undefined> {
+  const { committedIndex, result } = audit;
+  if (committedIndex === undefined) return undefined;
+  const links = linkEntries(source.index, result, audit)!.flatMap((link) =>
+    link.after < committedIndex ? { ...link, upTo: Math.min(link.upTo, committedIndex) } : [],
+  );
+  if (links.length === 0) return source;
+  const state = placeState((await replayLinks(links, source, audit, {}))!.rows, 'the committed state');
+  return { ...state, term: links.at(-1)!.span.termAt(committedIndex) };
 }
 
 /** Returns undefined if an entry does not decode. */

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
-import { MEMBER, sealed } from '../../store/database-builder.ts';
+import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
-import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
 
 function change(member: SimulatedMember, fields: Parameters<typeof confChange.encode>[0]): void {
@@ -51,3 +51,60 @@ for (const type of ['nospace', 'corrupt'] as const)
       ['COMPLETE', 'CONSISTENT'],
     );
   });
+
+describe('beside a deposed leader whose tail outnumbers the entries that have replaced it', () => {
+  /** Returns the leader's directory, and a directory and a backup of the next term. */
+  async function depose(
+    t: TestContext,
+    version: string,
+    later: Request,
+  ): Promise<{ deposed: string; current: string; bytes: Buffer }> {
+    const [leader, successor] = [
+      await SimulatedMember.start(t, MEMBER, version),
+      await SimulatedMember.start(t, MEMBER, version),
+    ];
+    const commit = (member: SimulatedMember): Promise<Buffer> => {
+      if (version === '3.4.0')
+        for (const name of ['storageVersion', 'term', 'confState']) member.backend.delete('meta', text(name));
+      return member.commit();
+    };
+    for (const member of [leader, successor]) {
+      for (const id of [7n, 8n])
+        change(member, {
+          nodeId: id,
+          context: encodeMember({ ...MEMBER, id, peerUrls: [`http://m${id}:2380`] }),
+        });
+      member.apply(...puts(10));
+    }
+    const options = { database: await commit(leader), commit: leader.lastIndex };
+    for (let i = 0; i < 5; i++) leader.append(put(`stale${i}`));
+    successor.term++;
+    successor.applier.apply(successor.append(new Uint8Array()));
+    successor.apply(later);
+    const bytes = sealed(await commit(successor));
+    return {
+      deposed: await leader.directory(options),
+      current: await successor.directory(),
+      bytes: Buffer.from(bytes),
+    };
+  }
+
+  for (const version of ['3.4.0', '3.6.0']) {
+    for (const [title, later] of Object.entries({ lease: grant(5n), role: { authRoleAdd: { name: 'new' } } }))
+      test(`does not keep the tail against a backup of etcd ${version} with a new ${title}`, async (t) => {
+        const { deposed, bytes } = await depose(t, version, later);
+        const backup = join(scratch(t), 'backup.db');
+        for (const content of [bytes, Buffer.from(bytes).fill(0, bytes.length - 8)]) {
+          writeFileSync(backup, content);
+          const { verdict, revision } = await recover([deposed, backup], { keepsTail: true }, plainContext());
+          assert.ok(verdict === 'PARTIAL' || revision === 11, `${verdict} at revision ${revision}`);
+        }
+      });
+
+    test(`recovers the current member of etcd ${version}`, async (t) => {
+      const { deposed, current } = await depose(t, version, put('real'));
+      const { losses, revision } = await recover([deposed, current], {}, plainContext());
+      assert.deepEqual({ losses, revision }, { losses: [], revision: 12 });
+    });
+  }
+});
