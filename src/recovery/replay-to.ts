@@ -1,6 +1,7 @@
 /** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
 import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
+import { ToolError } from '../errors.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
 import { voterIdsOf } from '../member/membership.ts';
 import { type Replay, replayEntries } from '../member/replay.ts';
@@ -102,7 +103,14 @@ async function rollBack(base: RecoveryBase, { wal, goal, pacer }: ReplayJob): Pr
   const index = base.point?.index;
   const entries = (): Iterable<WalEntry> => wal.entriesIn(0, index ?? wal.lastIndex);
   const subject = { ...base, index, entries, isFromStart: wal.isFromStart, pacer };
-  const { revision } = goal.index < Infinity ? await resolveUntil({ index: goal.index }, subject) : goal;
+  // The hint for a complete WAL is to run a recovery, which has already tried that WAL.
+  const orNothing = (error: unknown): Pick<Goal, 'revision'> => {
+    if (wal.isFromStart && error instanceof ToolError && error.code === 'recover.until')
+      return { revision: -Infinity };
+    throw error;
+  };
+  const { revision } =
+    goal.index < Infinity ? await resolveUntil({ index: goal.index }, subject).catch(orNothing) : goal;
   if (revision < base.compactRevision) return undefined;
   const rows = new Overlay(new AtRevision(base.rows, revision));
   const { keys } = await indexRecords(rows, pacer);

@@ -10,6 +10,7 @@ import { isUtf8 } from 'node:buffer';
 import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Permission } from '../../format/proto/authpb.ts';
+import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import {
   ALARM_ACTION,
   ALARM_TYPE,
@@ -158,11 +159,16 @@ async function readAccessLog(subject: Subject, users: Users): Promise<AccessLog>
   return { suspects, changedAt, withoutEntry, wasAuthOff };
 }
 
-/** Returns the alarms, users and roles of the database. In a complete WAL, each of them has an entry. */
+/**
+ * Returns the items of the database that must have an entry in a complete WAL. Leases count only in etcd 3.4, where the
+ * consistent index does not show that they are later than the WAL.
+ */
 function storedItems({ rows, schema }: Subject): string[] {
   const namesIn = (bucket: BucketName): string[] =>
     Array.from(rows.scan(bucket), ({ key }) => (isUtf8(key) ? Buffer.from(key).toString() : [])).flat();
+  const leases = schemaTraitsOf(schema).keepsBucketsCurrent ? [] : rows.scan('lease');
   return [
+    ...Array.from(leases, ({ value }) => leaseItem(leaseMessage.decode(value).id)),
     ...schema.alarms.filter(({ alarm }) => alarm !== ALARM_TYPE.none).map(alarmItem),
     ...namesIn('authUsers').map(userItem),
     ...namesIn('authRoles').map(roleItem),

@@ -450,7 +450,7 @@ async function isRefutedByWal(
   for (const one of ownWals) {
     const isTied = one === member?.wal || leadsTo(one.wal, lastWrites, state);
     // Without a term, the database may have applied the entries that have replaced a tail.
-    const isComparable = one === member?.wal || state.term !== undefined || state.index <= one.wal.commit;
+    const isComparable = state.term !== undefined || state.index <= one.wal.commit;
     const found = isTied && isComparable ? await findContradiction(state, one, pacer) : undefined;
     // etcd 3.4 can have changed its leases after the end of another copy of the WAL.
     const mayBeLater = one !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;

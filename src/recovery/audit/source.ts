@@ -11,6 +11,7 @@ import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
 import { countWrites, flatten, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
+import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
@@ -29,7 +30,7 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
-import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
 import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf } from './case.ts';
 import { findReapplied } from './early-rows.ts';
@@ -145,10 +146,10 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
     const isCompared = witness && (isTied || !isForeign);
     const found = isCompared && (await findContradiction(source, one, pacer, absentWrites.get(one)));
     if (!found) continue;
-    // etcd 3.4 can have changed its leases after the end of a shorter copy of its WAL.
-    const isShorter = wal.lastIndex < (witness.member?.wal?.wal.lastIndex ?? 0);
+    // etcd 3.4 can have changed its leases in entries that only a more recent WAL holds.
+    const isBehind = !isOwn && witnesses.wals.some((other) => isMoreRecent(other.wal, wal));
     const isAboutLeases = found.code === 'agreement.state' && found.where.key === undefined;
-    if (isShorter && isAboutLeases && !schemaTraitsOf(schema).keepsBucketsCurrent) continue;
+    if (isBehind && isAboutLeases && !schemaTraitsOf(schema).keepsBucketsCurrent) continue;
     losses.push({
       kind: ownWals.has(one) ? 'unproven' : 'history',
       message: `${witness.name} contradicts ${one.name}: ${found.message}`,
@@ -159,6 +160,11 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
   for (const { wal } of ownWals)
     for (const other of witnesses.wals)
       if (!ownWals.has(other) && compareWals(wal, other.wal) === 'same') ownWals.add(other);
+}
+
+/** Compares the ends of two WALs as raft does: by term, then by index. */
+function isMoreRecent(a: EffectiveWal, b: EffectiveWal): boolean {
+  return ((a.termAt(a.lastIndex) ?? 0) - (b.termAt(b.lastIndex) ?? 0) || a.lastIndex - b.lastIndex) > 0;
 }
 
 /** A member applies only entries of its own WAL. Its term otherwise makes later entries look replaced. */
@@ -327,11 +333,26 @@ function isCommitted(link: EntryLink, audit: AuditCase): boolean {
   )
     return false;
   const holders = [...ownWals].filter(({ wal }) => wal.termAt(upTo) === term);
-  return isMajority(holders, result.schema);
+  // A member votes until its removal is committed.
+  const leaving = link.owner.wal.cluster.events.flatMap((event) =>
+    event.kind === 'change' &&
+    event.change.type === CONF_CHANGE_TYPE.removeNode &&
+    commit < event.index &&
+    event.index <= upTo
+      ? { id: event.change.nodeId, isLearner: false }
+      : [],
+  );
+  return (
+    isMajority(holders, result.schema) &&
+    isMajority(holders, { members: [...result.schema.members, ...leaving] })
+  );
 }
 
 /** Returns whether the WALs belong to a majority of the voters. Copies of one member count once. */
-export function isMajority(wals: readonly WalWitness[], { members }: SchemaState): boolean {
+export function isMajority(
+  wals: readonly WalWitness[],
+  { members }: { members: ReadonlyArray<Pick<Member, 'id' | 'isLearner'>> },
+): boolean {
   const ids = new Set(wals.map(({ wal }) => wal.reader.metadata?.nodeId));
   const voters = members.filter(({ isLearner }) => !isLearner);
   return voters.filter(({ id }) => ids.has(id)).length > voters.length / 2;

@@ -100,3 +100,10 @@ test('accepts an old copy whose WAL ends before the revocation of a lease', asyn
   const { verdict, losses } = await recover([old, await stop(member, index)], {}, plainContext());
   assert.deepEqual({ verdict, losses }, { verdict: 'COMPLETE', losses: [] });
 });
+
+test('reports a lease that the complete WAL has never granted', async (t) => {
+  const member = await startWith(t, []);
+  member.misapply({ authRoleList: {} }, grant(7n));
+  const { findings } = await verify(await stop(member, member.lastIndex), {});
+  assert.match(findings.map(({ message }) => message).join(), /no entry of the complete WAL creates lease 7/);
+});

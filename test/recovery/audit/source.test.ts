@@ -108,3 +108,19 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
     });
   }
 });
+
+test('does not take a tail for committed because it removes the other voter', async (t) => {
+  const member = await SimulatedMember.start(t);
+  change(member, { nodeId: 7n, context: encodeMember({ ...MEMBER, id: 7n, peerUrls: ['http://b:2380'] }) });
+  member.apply(...puts(3));
+  const options = { database: await member.commit(), commit: member.lastIndex };
+  change(member, { id: 1n, type: CONF_CHANGE_TYPE.removeNode, nodeId: 7n });
+  member.apply(put('never'));
+  const { verdict, limits } = await recover(
+    [await member.directory(options)],
+    { keepsTail: true },
+    plainContext(),
+  );
+  assert.equal(verdict, 'CONSISTENT');
+  assert.match(limits.join(), /not known to be committed/);
+});
