@@ -106,7 +106,8 @@ function isSourceOf(
 
 /**
  * Returns a loss if the readable records of a database differ from the result in more than damage explains: one has
- * another key and another value at the same position, several have other keys, or most have other values.
+ * another key and another value at the same position, several have other keys, most have other values, or a
+ * complete WAL has never written their keys.
  */
 async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
   const { name, member } = database;
@@ -115,9 +116,11 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
   const isTieInDoubt = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
   if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  const absent = new Set<string>();
   let hasOtherWrite = false;
   await comparePuts(database, audit, 0, ({ key, value, revision, own, isEqual }) => {
     if (own) (isEqual ? equal : different).add(revision);
+    else absent.add(key);
     const other = own && !isEqual ? keyValue.decode(own) : undefined;
     if (!other || latin1(other.key) === key) return;
     renamed.add(revision);
@@ -128,7 +131,21 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
     renamed.size < FOREIGN_RECORDS_MIN &&
     different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
   const message = `the readable records of ${name} are of another history`;
-  return isExplained ? undefined : { kind: 'history', message };
+  return isExplained && !(await hasUnloggedKeys(absent, audit)) ? undefined : { kind: 'history', message };
+}
+
+/** Returns whether a complete WAL writes several of these `latin1` keys in no entry. Removes the others from the set. */
+async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: AuditCase): Promise<boolean> {
+  const wal = [...ownWals].find(
+    (one) => one.wal.whyIncomplete === undefined && one.wal.lastIndex >= result.index,
+  )?.wal;
+  if (!wal) return false;
+  for (const { key } of namedKeys(wal.entries({ after: 0, upTo: Infinity }), 'conflict')) {
+    if (keys.size < FOREIGN_RECORDS_MIN) break;
+    keys.delete(latin1(key));
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return keys.size >= FOREIGN_RECORDS_MIN;
 }
 
 /** Names the keys for which a database that was not used, or not wholly, may have a better record than a PARTIAL result. */
@@ -328,7 +345,10 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
       audit.limits.push(`nothing shows that ${database.name} is older, and not of a newer cluster`);
     return true;
   }
-  if (await isRefutedByWal(database, state, audit)) return false;
+  // Damage loses or alters rows. Only a member that was rolled back to a copy has later ones at an earlier entry.
+  const isBranch =
+    difference !== undefined && authLeadOf(state, result) > 0 && state.revision < result.revision;
+  if (!isBranch && (await isRefutedByWal(database, state, audit))) return false;
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
   const kind = isReordered ? 'history' : 'bucket';
   if (difference !== undefined)

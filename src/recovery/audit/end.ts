@@ -1,4 +1,5 @@
 /** Places every WAL, and proves that no write was acknowledged after the result. */
+import { basename } from 'node:path';
 import { listNames } from '../../bytes/disk/directory.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
@@ -279,6 +280,8 @@ function findGap(wals: readonly WalWitness[], { result, witnesses }: AuditCase):
   const last = Math.max(
     ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
     ...snapNames.map((name) => parseSnapName(name)?.index ?? parseReceivedName(name) ?? 0),
+    // A raft snapshot that was passed on its own is opened like a database.
+    ...witnesses.databases.map(({ name }) => parseSnapName(basename(name))?.index ?? 0),
   );
   return last > reach
     ? `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`

@@ -5,13 +5,15 @@ import { describe, test, type TestContext } from 'node:test';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
+import { formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { snapFile } from '../../check/directories.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
-import { puts } from '../../support/workloads.ts';
+import { compact, puts } from '../../support/workloads.ts';
 
 function change(member: SimulatedMember, fields: Parameters<typeof confChange.encode>[0]): void {
   member.applier.apply(member.append(confChange.encode(fields), ENTRY_TYPE.confChange));
@@ -123,4 +125,37 @@ test('does not take a tail for committed because it removes the other voter', as
   );
   assert.equal(verdict, 'CONSISTENT');
   assert.match(limits.join(), /not known to be committed/);
+});
+
+test('does not dismiss a database with later roles because the WAL of an abandoned branch contradicts it', async (t) => {
+  const [abandoned, current] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+  for (const member of [abandoned, current]) member.apply(...puts(10));
+  abandoned.apply(put('old', '1'), put('old', '2'));
+  current.apply({ authRoleAdd: { name: 'new' } });
+  const database = join(scratch(t), 'db');
+  writeFileSync(database, await current.commit());
+  const { losses } = await recover([await abandoned.directory(), database], {}, plainContext());
+  assert.match(losses.map(({ message }) => message).join(), /db has later users or roles/);
+});
+
+test('reports a later raft snapshot that is passed as a file', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(10));
+  const point = { index: member.lastIndex + 5, term: member.term };
+  const snap = join(scratch(t), formatSnapName(point));
+  writeFileSync(snap, snapFile(point));
+  const { losses } = await recover([await member.directory(), snap], {}, plainContext());
+  assert.match(losses.map(({ message }) => message).join(), /the cluster has reached entry 17/);
+});
+
+test('does not dismiss a damaged backup whose keys the complete WAL has never written', async (t) => {
+  const [own, other] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+  for (const member of [own, other]) member.apply(...puts(10));
+  other.apply(put('a'), put('b'), put('c'));
+  own.apply(...['1', '2', '3', '4'].map((value) => put('own', value)));
+  own.apply(compact(own.revision));
+  const [backup, bytes] = [join(scratch(t), 'backup.db'), sealed(await other.commit())];
+  writeFileSync(backup, bytes.fill(0, bytes.length - 8));
+  const { losses } = await recover([await own.directory(), backup], {}, plainContext());
+  assert.match(losses.map(({ message }) => message).join(), /backup.db are of another history/);
 });
