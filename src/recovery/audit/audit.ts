@@ -13,11 +13,8 @@ import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Loss } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
-import { rowsAt } from '../../state/shared-history.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
-import { TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
-import { isEdited } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAbsentWrites } from './absent-writes.ts';
 import { ACCOUNT_WRITES, type AuditCase, type RecoveryClaim } from './case.ts';
@@ -225,11 +222,6 @@ async function auditRollback(
   source: ProvenSource,
   { claim, result, ownWals, losses, limits, pacer }: AuditCase,
 ): Promise<void> {
-  // Each deletion of an edit has a revision of its own, but no cluster has served the states between them.
-  const origin = source.witness?.origin;
-  const isInEdit = isEdited(origin) && source.revision - result.revision < origin!.changes.length;
-  if (isInEdit && rowsAt(source.rows, result.revision)?.every(({ key }) => key.length === TOMBSTONE_SIZE))
-    losses.push({ kind: 'history', message: `revision ${result.revision} may have only a part of the edit` });
   if (hasRows(result, 'lease')) limits.push(`the leases are those of revision ${source.revision}`);
   const hasAccounts = ACCOUNT_BUCKETS.some((bucket) => hasRows(source, bucket));
   const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;

@@ -6,6 +6,7 @@ import { ascending } from '../../bytes/memory/order.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import type { LeaseCheckpointRequest, LeaseGrantRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend } from '../backend/backend.ts';
+import type { KeyChange } from '../mvcc/key-change.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { rejected } from './rejected.ts';
 
@@ -91,13 +92,14 @@ export class Leases {
     return { id, ttl: BigInt(lease.ttl) };
   }
 
-  /** Deletes a lease and its attached keys. All keys are deleted in one revision. */
-  revoke(id: bigint): void {
+  /** Deletes a lease and its attached keys. The keys are deleted in one revision: a new one, or that of `change`. */
+  revoke(id: bigint, change?: KeyChange): void {
     if (!this.#leases.has(id)) throw rejected('requested lease not found');
-    const names = this.keysOf(id);
-    this.#keys.change((change) => {
-      for (const name of names) change.delete({ key: Buffer.from(name, 'latin1'), end: undefined });
-    });
+    const deleteKeys = (open: KeyChange): void => {
+      for (const name of this.keysOf(id)) open.delete({ key: Buffer.from(name, 'latin1'), end: undefined });
+    };
+    if (change) deleteKeys(change);
+    else this.#keys.change(deleteKeys);
     this.#leases.delete(id);
     this.#backend.delete('lease', leaseKey(id));
     this.onRevoke?.(id);

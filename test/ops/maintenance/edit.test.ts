@@ -76,6 +76,12 @@ describe('edit of a backup', () => {
     });
   }
 
+  test('deletes the keys of all changes in one revision', async () => {
+    const changes = { revokeLeases: [LEASE], deleteKeys: [Buffer.from('big')], deletePrefixes: [Buffer.from('key')] };
+    const { revision, deletedCount } = await edit({ file: BACKUP }, changes);
+    assert.deepEqual({ revision, deletedCount }, { revision: 20, deletedCount: 9 });
+  });
+
   test('writes the same bytes for the same edit', async (t) => {
     const changes = { ...SHRINK, revokeLeases: [LEASE], password: { user: 'root', password: 'new' } };
     const [first, second] = [await editFile(t, changes), await editFile(t, changes)];

@@ -10,6 +10,7 @@ import type { Applier } from '../../../store/apply/applier.ts';
 import { isRejection } from '../../../store/apply/rejected.ts';
 import type { Backend } from '../../../store/backend/backend.ts';
 import { assertHeldRevision } from '../../../store/mvcc/held-revision.ts';
+import type { KeyChange } from '../../../store/mvcc/key-change.ts';
 
 /** The changes to make. They are made in this order, so that a compaction includes the deletions. */
 export interface EditChanges {
@@ -31,6 +32,10 @@ export interface EditedState {
   ageSeconds: number | undefined;
 }
 
+interface Deletion extends EditedState {
+  change: KeyChange;
+}
+
 /** etcd's default for `--bcrypt-cost`, as bcrypt writes it. */
 const BCRYPT_PREFIX = '$2a$10$';
 const SALT_SIZE = 16;
@@ -38,16 +43,32 @@ const PASSWORD_SIZE_MAX = 72;
 
 /** Makes the changes and returns one line for each. Throws `edit.rejected` if one is not possible. */
 export function makeChanges(changes: EditChanges, state: EditedState): string[] {
-  const { revokeLeases = [], deleteKeys = [], deletePrefixes = [], compact, password } = changes;
+  const { compact, password } = changes;
   return [
-    ...revokeLeases.flatMap((lease) => (lease === 'expired' ? revokeExpired(state) : revoke(lease, state))),
-    ...[...new Set(deleteKeys.map((key) => latin1(key)))].map((key) => deleteKey(fromLatin1(key), state)),
-    ...deletePrefixes.map((prefix) => deletePrefix(prefix, state)),
+    ...makeDeletions(changes, state),
     ...(compact === undefined ? [] : [compactTo(compact, state)]),
     ...(changes.disarm ? disarm(state) : []),
     ...(changes.disableAuth ? [disableAuth(state)] : []),
     ...(password ? [setPassword(password, state)] : []),
   ];
+}
+
+/** Deletes all keys in one revision, so that no point of the history has only a part of the edit. */
+function makeDeletions(
+  { revokeLeases = [], deleteKeys = [], deletePrefixes = [] }: EditChanges,
+  state: EditedState,
+): string[] {
+  const distinctKeys = Array.from(new Set(deleteKeys.map((key) => latin1(key))), fromLatin1);
+  let lines: string[] = [];
+  state.applier.keys.change((change) => {
+    const deletion = { ...state, change };
+    lines = [
+      ...revokeLeases.flatMap((id) => (id === 'expired' ? revokeExpired(deletion) : revoke(id, deletion))),
+      ...distinctKeys.map((key) => deleteKey(key, deletion)),
+      ...deletePrefixes.map((prefix) => deletePrefix(prefix, deletion)),
+    ];
+  });
+  return lines;
 }
 
 function attempt(doing: string, run: () => void, hint: string): void {
@@ -61,14 +82,14 @@ function attempt(doing: string, run: () => void, hint: string): void {
   }
 }
 
-function revoke(id: bigint, { applier: { leases, keys } }: EditedState): string {
+function revoke(id: bigint, { applier: { leases }, change }: Deletion): string {
   const name = `lease ${BigInt.asUintN(64, id).toString(16).padStart(16, '0')}`;
   const keyCount = leases.get(id)?.keyCount ?? 0;
-  attempt(`revoke ${name}`, () => leases.revoke(id), 'list the leases with etcdkit lease ls');
-  return `revoked ${name}${keyCount > 0 ? ` and deleted ${plural(keyCount, 'key')} at revision ${keys.revision}` : ''}`;
+  attempt(`revoke ${name}`, () => leases.revoke(id, change), 'list the leases with etcdkit lease ls');
+  return `revoked ${name}${keyCount > 0 ? ` and deleted ${plural(keyCount, 'key')} at revision ${change.revision}` : ''}`;
 }
 
-function revokeExpired(state: EditedState): string[] {
+function revokeExpired(state: Deletion): string[] {
   const { applier, ageSeconds } = state;
   if (ageSeconds === undefined)
     throw new ToolError(
@@ -87,12 +108,10 @@ function revokeExpired(state: EditedState): string[] {
     : ['no lease has expired since the last write'];
 }
 
-function deleteKey(key: Uint8Array, { applier: { keys } }: EditedState): string {
+function deleteKey(key: Uint8Array, { applier: { keys }, change }: Deletion): string {
   const name = showBytes(key);
-  if (keys.has(key)) {
-    keys.change((change) => void change.delete({ key, end: undefined }));
-    return `deleted the key ${name} at revision ${keys.revision}`;
-  }
+  if (change.delete({ key, end: undefined }) > 0)
+    return `deleted the key ${name} at revision ${change.revision}`;
   const count = keys.count({ key, end: prefixEnd(key) });
   if (count === 0) return `the key ${name} does not exist`;
   throw new ToolError(
@@ -102,11 +121,10 @@ function deleteKey(key: Uint8Array, { applier: { keys } }: EditedState): string 
   );
 }
 
-function deletePrefix(prefix: Uint8Array, { applier: { keys } }: EditedState): string {
-  let count = 0;
-  keys.change((change) => void (count = change.delete({ key: prefix, end: prefixEnd(prefix) })));
+function deletePrefix(prefix: Uint8Array, { change }: Deletion): string {
+  const count = change.delete({ key: prefix, end: prefixEnd(prefix) });
   if (count === 0) return `no key begins with ${showBytes(prefix)}`;
-  return `deleted ${plural(count, 'key')} with the prefix ${showBytes(prefix)} at revision ${keys.revision}`;
+  return `deleted ${plural(count, 'key')} with the prefix ${showBytes(prefix)} at revision ${change.revision}`;
 }
 
 function compactTo(wanted: number | 'latest', { applier: { keys } }: EditedState): string {
