@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import type { ErrorCode, Severity } from '../errors.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
-import { isOwnerRemoved } from '../member/membership.ts';
+import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
@@ -61,6 +61,8 @@ export async function judgeStart(
     receivedIndex,
     ...(typeof installed === 'object' && { alarms: installed.alarms }),
   };
+  if (own.obstacle === undefined && hasPlaceholderMember(state))
+    return noStart('etcdutl backup has removed the members, so it needs --force-new-cluster');
   if (own.obstacle === undefined)
     return isOwnerRemoved(scan.wal, state) ? noStart('the member was removed from the cluster') : outcome;
   const able = starts.filter(({ obstacle }) => obstacle === undefined).map(({ version }) => version);

@@ -25,8 +25,8 @@ import { type WalPaths, memberDatabaseOf, findStrayDirectory } from '../member/p
 import { readSnap, type Snap } from '../member/snap-reader.ts';
 import { endsInFullSegment, missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
-import type { SchemaState } from '../store/schema/state.ts';
-import { checkPosition } from './agreement/position.ts';
+import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
+import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
 import type { Facts } from './report.ts';
 import { olderVersionFinding } from './schema.ts';
@@ -106,9 +106,12 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
   const start = await judgeStart(scan, state, found, (index) =>
     readReceived(index, { wal, skipped }, options),
   );
-  // A start is not proven if etcd opens a file that was not read here, or a WAL that does not reach its database.
+  // A start is not proven if etcd opens a file that was not read here, or a WAL that does not fit its database.
+  const isForeign = schemaTraitsOf(state).keepsBucketsCurrent && isForeignWal({ schema: state, wal });
   const isProven =
-    !others.some((name) => LOOSE_SEGMENT_NAME.test(name)) && (state.consistentIndex ?? 0) <= wal.lastIndex;
+    !isForeign &&
+    !others.some((name) => LOOSE_SEGMENT_NAME.test(name)) &&
+    (state.consistentIndex ?? 0) <= wal.lastIndex;
   const starts = start.starts.filter((one) => isProven || one.obstacle !== undefined);
   return { alarms: compared.alarms, ...start, starts };
 }

@@ -145,3 +145,8 @@ export function findPeerUrlProblem({
   }
   return peerUrls.length === 0 ? `${member} has no peer URL` : undefined;
 }
+
+/** Returns whether `etcdutl backup` has replaced the members with its placeholder. Source: etcd v3.5 etcdutl/etcdutl/backup_command.go. */
+export function hasPlaceholderMember({ members }: SchemaState): boolean {
+  return members.length === 1 && members[0]!.peerUrls[0] === 'http://use-flag--force-new-cluster:2080';
+}

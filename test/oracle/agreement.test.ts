@@ -23,6 +23,7 @@ import {
   hashKv,
   peerUrlOf,
   runLoad,
+  runTool,
   skipReason,
   snapshotSave,
   type Version,
@@ -163,5 +164,20 @@ test(
       rmSync(folder, { recursive: true });
     }
     t.diagnostic(JSON.stringify(counts));
+  },
+);
+
+test(
+  'the output of etcdutl backup is undamaged, but cannot start as it is',
+  { skip: skipReason('3.5') },
+  async (t) => {
+    const [dataDir, copy] = [join(scratch(t), 'data'), join(scratch(t), 'copy')];
+    await serve('3.5', { dataDir }, (server) => transact(server, [putOp('k')]));
+    await runTool('3.5', 'etcdutl', ['backup', '--data-dir', dataDir, '--backup-dir', copy]);
+    const { damageCount, starts } = await verify(copy);
+    assert.equal(damageCount, 0);
+    assert.match(starts.find(({ version }) => version === '3.5')!.obstacle!, /needs --force-new-cluster/);
+    const { verdict, revision } = await saveSnapshot({ dataDir: copy, output: `${copy}.db` }, context);
+    assert.deepEqual([verdict, revision], ['CONSISTENT', 2]);
   },
 );

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { isOwnerRemoved } from '../../member/membership.ts';
+import { hasPlaceholderMember, isOwnerRemoved } from '../../member/membership.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion } from '../../store/versions.ts';
 import type { Subject } from './subject.ts';
@@ -10,7 +10,7 @@ import type { Subject } from './subject.ts';
 /** Returns whether the WAL belongs to a different cluster than the database, judging by the member ids in each. */
 export function isForeignWal({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): boolean {
   const { metadata } = wal.reader;
-  if (!metadata || schema.members.length === 0) return false;
+  if (!metadata || schema.members.length === 0 || hasPlaceholderMember(schema)) return false;
   const known = new Set([...schema.members.map(({ id }) => id), ...schema.removedMembers]);
   if (known.has(metadata.nodeId)) return false;
   // A new member that is still catching up has not applied its own addition yet.

@@ -27,7 +27,7 @@ export function restrictionsOf(subject: Subject): AccessOf {
   let users: Users | undefined;
   return (request, index) => {
     if (schema.alarms.length > 0 || index <= cluster.lastAlarmChange) return 'unknown';
-    if (mayHaveSeenOldUser(subject, { ...request, index })) return 'unknown';
+    if (mayHaveSeenOldUser(subject, { header: request.header, index })) return 'unknown';
     if (index <= cluster.lastAccessChange) {
       const { username, authRevision = 0 } = request.header ?? {};
       return username === ROOT && authRevision >= (schema.authRevision ?? Infinity) ? 'allowed' : 'unknown';
