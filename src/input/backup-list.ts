@@ -3,7 +3,7 @@
  * overwritten backup must be reported as damaged.
  */
 import { statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
@@ -23,10 +23,6 @@ export interface BackupList {
   paths: string[];
   skipped: SkippedFile[];
 }
-
-/** Enough for `DATE/HOST/member/wal/SEGMENT`. */
-const SEARCH_DEPTH = 5;
-const MEMBER_PARTS = ['member', 'snap', 'wal'];
 
 const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [/\.(?:part|partial|tmp|temp)$/i, 'temporary file'],
@@ -72,18 +68,6 @@ export function isRemoved(path: string): boolean {
     return entryAt(path) === undefined;
   } catch {
     return false;
-  }
-}
-
-/** Returns whether a skipped file is a backup, or a skipped directory has files of etcd in its first levels. */
-export function holdsData(path: string, depth = SEARCH_DEPTH): boolean {
-  try {
-    if (!isDirectory(path)) return isBackup(path) || parseSegmentName(basename(path)) !== undefined;
-    const names = depth > 0 ? listNames(path) : [];
-    return names.some((name) => MEMBER_PARTS.includes(name) || holdsData(join(path, name), depth - 1));
-  } catch (error) {
-    if (error instanceof ToolError) return false;
-    throw error;
   }
 }
 

@@ -1,12 +1,14 @@
 /** Lists the databases and WAL segments of an input, which may be any part of a member. */
-import { basename, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
-import { UsageError } from '../errors.ts';
-import { SNAP_DIRECTORY, kindOfPath } from '../format/datadir.ts';
+import { ToolError, UsageError } from '../errors.ts';
+import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import { parseReceivedName, parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
+import { isBackup } from '../member/locate.ts';
 import { HEAD_SIZE, isDatabase, isSegment } from './file-type.ts';
 import type { OpenedInput } from './input.ts';
 
@@ -20,6 +22,10 @@ export interface InputFiles {
   snapDir: string | undefined;
 }
 
+/** Enough for `DATE/HOST/member/wal/SEGMENT`. */
+const SEARCH_DEPTH = 5;
+const MEMBER_PARTS = [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY];
+
 /** Throws `kind.unknown` for a directory without a file of etcd, and `io.` errors. */
 export function listMemberFiles(input: OpenedInput): InputFiles {
   const { path } = input;
@@ -27,7 +33,8 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
     const name = parseSegmentName(basename(path));
     if (!name) assertNotSegment(input);
     const segments = name ? [{ ...name, path, open: () => openFile(path) }] : [];
-    return { databases: name ? [] : [path], segments, walDir: path, snapDir: undefined };
+    const isSnap = parseSnapName(basename(path)) !== undefined && !holdsDatabase(path);
+    return { databases: name || isSnap ? [] : [path], segments, walDir: path, snapDir: undefined };
   }
   const { walDir, memberDir, database } = input.walFiles;
   const segments = isThere(walDir) ? listSegments(walDir).segments : [];
@@ -44,14 +51,34 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   };
 }
 
-/** Returns the databases in `snapDir` that etcd never uses, such as `db.bak`. */
-export function listUnusedDatabases(snapDir: string): string[] {
-  return listNames(snapDir)
-    .map((name) => join(snapDir, name))
-    .filter((path) => ['foreign', 'defrag-rest'].includes(kindOfPath(path)) && holdsDatabase(path));
+/** Returns the paths in a data directory that hold data which etcd never reads, such as `db.bak` and `member.old`. */
+export function listUnusedData(input: OpenedInput): string[] {
+  const { databases, segments, walDir, snapDir } = listMemberFiles(input);
+  if (input.isFile) return [];
+  const folders = [input.path, walDir, ...(snapDir === undefined ? [] : [dirname(snapDir), snapDir])];
+  const files = [...segments, ...listRenamedSegments(walDir)].map(({ path }) => path);
+  const used = new Set([...folders, ...databases, ...files].map((path) => resolve(path)));
+  const paths = folders.filter(isDirectory).flatMap((one) => listNames(one).map((name) => join(one, name)));
+  return [...new Set(paths)].filter(
+    (path) => !used.has(resolve(path)) && kindOfPath(path) !== 'next-segment' && holdsData(path),
+  );
 }
 
-const holdsDatabase = (path: string): boolean => isFile(path) && isDatabase(headOf(path));
+/** Returns whether a file is a database or a segment, or a directory has files of etcd in its first levels. */
+export function holdsData(path: string, depth = SEARCH_DEPTH): boolean {
+  try {
+    if (isFile(path))
+      return isBackup(path) || parseSegmentName(basename(path)) !== undefined || isSegment(headOf(path));
+    const names = depth > 0 && isDirectory(path) ? listNames(path) : [];
+    return names.some((name) => MEMBER_PARTS.includes(name) || holdsData(join(path, name), depth - 1));
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
+}
+
+/** Returns whether the path is a bbolt file. Throws `io.` errors. */
+export const holdsDatabase = (path: string): boolean => isFile(path) && isDatabase(headOf(path));
 
 /** Returns whether a file is a database from a leader. An unfinished one can still show that the cluster got further. */
 function isReceived(path: string): boolean {
@@ -64,14 +91,19 @@ function headOf(path: string): Uint8Array {
   return readAt(new BadSectors().wrap(source), 0, Math.min(source.size, HEAD_SIZE));
 }
 
-/** Returns the copies that etcd has made of segments before it cut off their end. */
-export function listRepairedSegments(walDir: string): Segment[] {
+/** Returns the segments whose name has a suffix. etcd keeps such a copy before it cuts off a torn end. */
+export function listRenamedSegments(walDir: string): Segment[] {
   return (isDirectory(walDir) ? listNames(walDir) : []).flatMap((file) => {
-    const name =
-      kindOfPath(file) === 'broken-segment' ? parseSegmentName(basename(file, '.broken')) : undefined;
+    const name = parseSegmentName(/^(.+?\.wal)./.exec(file)?.[1] ?? '');
     const path = join(walDir, file);
-    return name ? { ...name, path, open: () => openFile(path) } : [];
+    return name && isFile(path) ? { ...name, path, open: () => openFile(path) } : [];
   });
+}
+
+/** Returns the index of a raft snapshot or of its database, even if the file name has a suffix such as `.broken`. */
+export function snapIndexOf(path: string): number | undefined {
+  const name = /^.+?\.snap/.exec(basename(path))?.[0] ?? '';
+  return parseSnapName(name)?.index ?? parseReceivedName(`${name}.db`);
 }
 
 /** Only its name tells where a segment belongs. */

@@ -7,11 +7,11 @@ import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
-import { type BackupList, backupsBesideWal, holdsData, listBackups } from '../input/backup-list.ts';
+import { type BackupList, backupsBesideWal, listBackups } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
-import { listMemberFiles } from '../input/member-files.ts';
+import { holdsData, listMemberFiles } from '../input/member-files.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
@@ -63,7 +63,7 @@ export async function recover(
     } catch (error) {
       const isListed =
         error instanceof ToolError &&
-        ['io.not-found', 'kind.several'].includes(error.code) &&
+        ['io.not-found', 'io.not-a-file', 'kind.several'].includes(error.code) &&
         !paths.includes(path);
       if (!isListed && !isUnreadable(error)) throw error;
       unreadable.set(path, error);

@@ -26,7 +26,7 @@ import {
   DAMAGE_MAX,
   type Manifest,
 } from '../../input/manifest.ts';
-import { listRepairedSegments } from '../../input/member-files.ts';
+import { listRenamedSegments } from '../../input/member-files.ts';
 import { existsLocally } from '../../input/operand.ts';
 import { unsupportedVersionOf } from '../../member/data-version.ts';
 import {
@@ -158,7 +158,7 @@ async function chooseFiles(
     ...[...new Set([...chosen.snaps, ...later])]
       .sort()
       .map((name) => ({ name: `member/snap/${name}`, path: join(snapDir, name) })),
-    ...[...chosen.segments, ...listRepairedSegments(walDir)].map(({ path }) => ({
+    ...[...chosen.segments, ...listRenamedSegments(walDir)].map(({ path }) => ({
       name: `member/wal/${basename(path)}`,
       path,
     })),

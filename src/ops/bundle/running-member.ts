@@ -14,7 +14,7 @@ import { formatSegmentName } from '../../format/wal/name.ts';
 import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
 import type { Context } from '../../input/context.ts';
 import type { BundleCut } from '../../input/manifest.ts';
-import { listRepairedSegments } from '../../input/member-files.ts';
+import { listRenamedSegments } from '../../input/member-files.ts';
 import { CHANGED, retryIfChanged } from '../../member/changing-files.ts';
 import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../member/needed-files.ts';
 import { readSchemaLeniently } from '../../member/schema-reader.ts';
@@ -114,7 +114,7 @@ async function copyWal(
     if (cutBytes > 0) cuts.set(name, { sizeBytes: cutBytes, reason: end.reason });
     if (isLast) break;
   }
-  for (const { path } of listRepairedSegments(from.walDir)) {
+  for (const { path } of listRenamedSegments(from.walDir)) {
     const copy = join(to.walDir, basename(path));
     removeTree(context.disk, copy);
     await copyStart(path, copy, undefined, context);

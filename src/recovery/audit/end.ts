@@ -1,11 +1,10 @@
 /** Places every WAL, and proves that no write was acknowledged after the result. */
-import { basename } from 'node:path';
 import { listNames } from '../../bytes/disk/directory.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { kindOfPath } from '../../format/datadir.ts';
-import { parseSnapName, parseReceivedName } from '../../format/snap/file.ts';
+import { snapIndexOf } from '../../input/member-files.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
@@ -50,9 +49,8 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (tail) losses.push(tail);
   const gap = findGap(wals, audit);
   if (gap) later(gap);
-  for (const [path, revision] of witnesses.unused)
-    if (revision > result.revision) later(`${path} reaches revision ${revision}, and is not an input`);
-  auditRepairs(wals, audit);
+  findLaterUnused(audit).forEach(later);
+  auditRenamedSegments(wals, audit);
   for (const one of wals) {
     if (await isPlaced(one, audit, isProven)) continue;
     if (isProven) later(`nothing shows that ${one.name} is older`);
@@ -102,20 +100,37 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
 }
 
-/** etcd takes a zeroed sector for a torn write, and cuts off all that follows. Records a loss if that was committed. */
-function auditRepairs(wals: readonly WalWitness[], { witnesses, result, losses, keys }: AuditCase): void {
+/** Returns a sentence for each unused database that is later than the result. */
+function findLaterUnused({ witnesses, result }: AuditCase): string[] {
+  // A restore numbers the entries anew.
+  const isRenumbered = witnesses.wals.some(({ wal }) => wal.isRestored);
+  return [...witnesses.unused].flatMap(([path, { revision, index }]) => {
+    if (revision > result.revision) return `${path} reaches revision ${revision}, and is not an input`;
+    const hasLaterEntry = revision === result.revision && index > result.index && !isRenumbered;
+    return hasLaterEntry ? `${path} reaches entry ${index}, and is not an input` : [];
+  });
+}
+
+/**
+ * Records a loss for the committed writes that only a renamed segment holds. For example, etcd takes a zeroed sector for a
+ * torn write, and cuts off all that follows.
+ */
+function auditRenamedSegments(
+  wals: readonly WalWitness[],
+  { witnesses, result, losses, keys }: AuditCase,
+): void {
   const isDropped = ({ index, term }: WalEntry): boolean => {
     const terms = wals.flatMap(({ wal }) => wal.termAt(index) ?? []);
     return terms.length > 0 ? !terms.includes(term) : index > result.index;
   };
-  for (const { wal, name } of witnesses.repaired) {
+  for (const { wal, name } of witnesses.renamed) {
     function* dropped(upTo: number): Generator<WalEntry> {
       for (const span of wal.spans())
         for (const entry of span.entries({ after: 0, upTo })) if (isDropped(entry)) yield entry;
     }
     const count = countWrites(dropped(wal.commit));
     if (count === 0) continue;
-    const message = `etcd has dropped at least ${plural(count, 'committed write')} in a repair; ${name} is the original`;
+    const message = `the WAL has lost at least ${plural(count, 'committed write')}, which ${name} still holds`;
     losses.push({ kind: 'entries', message });
     for (const key of distinct(namedKeys(dropped(Infinity), 'not-applied'))) keys.push(key);
   }
@@ -279,9 +294,8 @@ function findGap(wals: readonly WalWitness[], { result, witnesses }: AuditCase):
   );
   const last = Math.max(
     ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
-    ...snapNames.map((name) => parseSnapName(name)?.index ?? parseReceivedName(name) ?? 0),
-    // A raft snapshot that was passed on its own is opened like a database.
-    ...witnesses.databases.map(({ name }) => parseSnapName(basename(name))?.index ?? 0),
+    ...snapNames.map((name) => snapIndexOf(name) ?? 0),
+    ...witnesses.snapIndexes,
   );
   return last > reach
     ? `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`

@@ -1,4 +1,5 @@
 /** Reads the inputs of a recovery again, and records what each of them shows on its own. Damage is never an error. */
+import { resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import { FileSource, type Source } from '../../bytes/disk/source.ts';
@@ -11,11 +12,22 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { listMemberFiles, listRepairedSegments, listUnusedDatabases } from '../../input/member-files.ts';
+import {
+  holdsDatabase,
+  listMemberFiles,
+  listRenamedSegments,
+  listUnusedData,
+  snapIndexOf,
+} from '../../input/member-files.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
-import { endsBeforeCompaction, hasStaleRoot, scanLastPosition } from '../../state/last-position.ts';
+import {
+  endsBeforeCompaction,
+  hasStaleRoot,
+  type LastPosition,
+  scanLastPosition,
+} from '../../state/last-position.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
@@ -60,12 +72,14 @@ export interface DatabaseWitness {
 export class Witnesses implements Disposable {
   readonly members: MemberWitness[] = [];
   readonly wals: WalWitness[] = [];
-  /** Segments as they were before etcd repaired them, each on its own. */
-  readonly repaired: Array<ExaminedWal & { name: string }> = [];
+  /** Segments that etcd or an operator has set aside, each on its own. */
+  readonly renamed: Array<ExaminedWal & { name: string }> = [];
   readonly databases: DatabaseWitness[] = [];
-  /** The revisions of the databases that lie in a member's directory without being a part of it, by path. */
-  readonly unused = new Map<string, number>();
-  /** One sentence for each input whose damage may hide any file. */
+  /** The databases that lie in a member's directory without being a part of it, by path. */
+  readonly unused = new Map<string, LastPosition>();
+  /** Indexes of the raft snapshots that were passed as files. */
+  readonly snapIndexes: number[] = [];
+  /** One sentence for each input, or part of one, that was not read and may hide any file. */
   readonly unreadable: string[] = [];
   readonly #files: FileSource[] = [];
 
@@ -74,6 +88,13 @@ export class Witnesses implements Disposable {
     try {
       const sorted = inputs.toSorted((a, b) => ascending(a.name, b.name));
       for (const input of sorted) await witnesses.#add(input, pacer);
+      const holdsInput = (path: string): boolean =>
+        inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
+      for (const path of sorted.flatMap(listUnusedData)) {
+        if (holdsInput(path)) continue;
+        if (holdsDatabase(path)) witnesses.unused.set(path, await readPosition(path, pacer));
+        else witnesses.unreadable.push(`${path} holds data of etcd, and must be passed on its own`);
+      }
       return witnesses;
     } catch (error) {
       witnesses[Symbol.dispose]();
@@ -98,11 +119,11 @@ export class Witnesses implements Disposable {
       if (member) member.wal = wal;
       this.wals.push(wal);
     }
-    for (const segment of listRepairedSegments(walDir))
-      this.repaired.push({ ...(await examineWal([segment], pacer)), name: segment.path });
-    for (const path of snapDir === undefined ? [] : listUnusedDatabases(snapDir)) {
-      using file = new FileSource(path);
-      this.unused.set(path, orUndefined(() => newestRevision(new BoltFile(file))) ?? 0);
+    for (const segment of listRenamedSegments(walDir))
+      this.renamed.push({ ...(await examineWal([segment], pacer)), name: segment.path });
+    if (input.isFile && databases.length + segments.length === 0) {
+      this.snapIndexes.push(snapIndexOf(input.path)!);
+      this.unreadable.push(`${name} is a raft snapshot without its data directory`);
     }
     for (const path of databases) {
       this.#files.push(new FileSource(path));
@@ -116,6 +137,16 @@ export class Witnesses implements Disposable {
       });
     }
   }
+}
+
+/** Returns the position of a database. Its pages are scanned if it is damaged, or is an unfinished copy. */
+async function readPosition(path: string, pacer: Pacer): Promise<LastPosition> {
+  using file = new FileSource(path);
+  const source = new BadSectors().wrap(file);
+  const index = orUndefined(() => schemaOfBolt(new BoltFile(source)).consistentIndex);
+  const revision = orUndefined(() => newestRevision(new BoltFile(source)));
+  if (index !== undefined && revision !== undefined) return { index, revision };
+  return await scanLastPosition({ source, pageSize: guessPageSize(source), pacer });
 }
 
 async function examineDatabase(

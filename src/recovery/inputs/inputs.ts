@@ -123,7 +123,7 @@ export class RecoveryInputs implements Disposable {
   async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
     const { path, name } = input;
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
-    if (input.isFile && segments.length === 0) {
+    if (input.isFile && databases.length > 0) {
       assertStopped(path);
       if (memberAround(path) !== undefined)
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
