@@ -60,7 +60,8 @@ export const UNCERTAINTIES = {
   conflict: 'the inputs disagree about this record',
   'other-history': 'changed since an older input, which may be from after a restore',
   history: 'the record contradicts the history of the key and may be damaged',
-  replayed: 'written to an incomplete state, so the outcome or the revision may differ',
+  replayed: 'written by a WAL entry whose outcome or revision is uncertain',
+  uncommitted: 'named by a WAL entry that may never have been committed',
   'not-applied': 'named by a WAL entry that was not applied',
 } as const;
 

@@ -17,7 +17,7 @@ import { resolveUntil, type Until } from '../../state/until.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAbsentWrites } from './absent-writes.ts';
-import { ACCOUNT_WRITES, type AuditCase, type RecoveryClaim } from './case.ts';
+import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEarlyLeases } from './early-rows.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
@@ -112,9 +112,12 @@ async function auditClaim(
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
   if (source && isRolledBack(source, audit)) await auditRollback(source, audit);
   else if (source?.witness) auditEarlyLeases(audit, source);
-  const { losses, keys, limits, guessedIndex } = audit;
+  const { losses, keys, limits, guessedIndex, committedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
   if (losses.length > 0) await nameDisputedKeys(audit, source);
+  // Whatever has caused the loss may also have replaced the entries that are not committed.
+  if (losses.length > 0 && committedIndex !== undefined)
+    nameKeysOf(setting.witnesses.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted', audit);
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = !isProven ? 'PARTIAL' : limits.length > 0 ? 'CONSISTENT' : 'COMPLETE';
   return {

@@ -47,12 +47,14 @@ export async function auditDatabases(audit: AuditCase, source: ProvenSource | un
   const confirmedRevision = await compareDatabases(witnesses.databases, audit, source);
   const committed = source && losses.length === 0 ? await stateBeforeTail(source, audit) : undefined;
   if (!committed) return confirmedRevision;
-  // A tail can outnumber the entries that have replaced it, so a database without that tail must precede its start.
-  const lacksTail = ({ member }: DatabaseWitness): boolean => {
-    const term = member?.wal && ownWals.has(member.wal) ? member.wal.wal.termAt(result.index) : undefined;
-    return term === undefined || term !== (result.term ?? term);
+  // A tail can outnumber the entries that have replaced it, so every database must precede its start. Only an undamaged
+  // one without a term can have applied the tail of its own WAL, and not show that it is committed.
+  const mayHaveTail = ({ member, damage, schema }: DatabaseWitness): boolean => {
+    if (damage !== undefined || schema?.term !== undefined || !member?.wal || !ownWals.has(member.wal))
+      return false;
+    return member.wal.wal.termAt(result.index) === result.term;
   };
-  const others = witnesses.databases.filter((one) => !one.origin && lacksTail(one));
+  const others = witnesses.databases.filter((one) => !one.origin && !mayHaveTail(one));
   await compareDatabases(others, { ...audit, result: committed, limits: [] }, source);
   return confirmedRevision;
 }
@@ -104,17 +106,23 @@ function isSourceOf(
   return name === source?.witness?.name && claim.source?.kind === 'live';
 }
 
-/**
- * Returns a loss if the readable records of a database differ from the result in more than damage explains: one has
- * another key and another value at the same position, several have other keys, most have other values, or a
- * complete WAL has never written their keys.
- */
+/** Returns a loss for foreign records, unless the WAL in the same directory ties the database to the result. */
 async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
   const { name, member } = database;
   const { source } = audit.claim;
   // Only its directory ties a tree to the WAL of a restored member, and foreign records in the same file refute that tie.
   const isTieInDoubt = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
   if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
+  const message = `the readable records of ${name} are of another history`;
+  return (await hasForeignRecords(database, audit)) ? { kind: 'history', message } : undefined;
+}
+
+/**
+ * Returns whether the readable records of a database differ from the result in more than damage explains: one has
+ * another key and another value at the same position, several have other keys, most have other values, or a
+ * complete WAL has never written their keys.
+ */
+async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<boolean> {
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
   const absent = new Set<string>();
   let hasOtherWrite = false;
@@ -130,8 +138,7 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
     !hasOtherWrite &&
     renamed.size < FOREIGN_RECORDS_MIN &&
     different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
-  const message = `the readable records of ${name} are of another history`;
-  return isExplained && !(await hasUnloggedKeys(absent, audit)) ? undefined : { kind: 'history', message };
+  return !isExplained || (await hasUnloggedKeys(absent, audit));
 }
 
 /** Returns whether a complete WAL writes several of these `latin1` keys in no entry. Removes the others from the set. */
@@ -345,11 +352,10 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
       audit.limits.push(`nothing shows that ${database.name} is older, and not of a newer cluster`);
     return true;
   }
-  // Damage loses or alters rows. Only a member that was rolled back to a copy has later ones at an earlier entry.
-  const isBranch =
-    difference !== undefined && authLeadOf(state, result) > 0 && state.revision < result.revision;
-  if (!isBranch && (await isRefutedByWal(database, state, audit))) return false;
+  // Damage loses or alters rows. Only a member that was rolled back to a copy has other or later ones at an earlier entry.
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
+  const isBranch = (isReordered && difference !== undefined) || (await hasForeignRecords(database, audit));
+  if (!isBranch && (await isRefutedByWal(database, state, audit))) return false;
   const kind = isReordered ? 'history' : 'bucket';
   if (difference !== undefined)
     losses.push({ kind, message: `${database.name} has ${difference} than the result` });

@@ -76,7 +76,7 @@ export async function proveSource(audit: AuditCase): Promise<ProvenSource | unde
     return source;
   }
   nameKeysOf(audit.witnesses.wals, { after: index, upTo: audit.result.index }, 'replayed', audit);
-  const message = `the result does not provably follow from ${witness?.name ?? EMPTY_NAME}: ${problem}`;
+  const message = `any key may be wrong or missing: the result does not provably follow from ${witness?.name ?? EMPTY_NAME} (${problem})`;
   return void audit.losses.push({ kind: 'unproven', message });
 }
 
@@ -398,7 +398,7 @@ async function replayAndCompare(
     replayed = await replayLinks(links, source, audit, { keepsTxnReads: true });
   else if (first) {
     const count = plural(more.length + 1, 'request');
-    const message = `etcd may have applied or rejected ${count}, depending on its release and on restarts, first entry ${first.index} (${first.reason})`;
+    const message = `etcd may have applied or rejected ${count}; the first is entry ${first.index} (${first.reason})`;
     audit.guessedIndex = first.index;
     return void losses.push({ kind: 'entries', message });
   }

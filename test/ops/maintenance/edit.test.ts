@@ -77,7 +77,11 @@ describe('edit of a backup', () => {
   }
 
   test('deletes the keys of all changes in one revision', async () => {
-    const changes = { revokeLeases: [LEASE], deleteKeys: [Buffer.from('big')], deletePrefixes: [Buffer.from('key')] };
+    const changes = {
+      revokeLeases: [LEASE],
+      deleteKeys: [Buffer.from('big')],
+      deletePrefixes: [Buffer.from('key')],
+    };
     const { revision, deletedCount } = await edit({ file: BACKUP }, changes);
     assert.deepEqual({ revision, deletedCount }, { revision: 20, deletedCount: 9 });
   });

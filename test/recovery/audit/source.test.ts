@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { latin1 } from '../../../src/bytes/memory/order.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
@@ -12,7 +13,7 @@ import { snapFile } from '../../check/directories.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
-import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts } from '../../support/workloads.ts';
 
 function change(member: SimulatedMember, fields: Parameters<typeof confChange.encode>[0]): void {
@@ -91,6 +92,14 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
     };
   }
 
+  /** Asserts that the result lacks the tail, or is PARTIAL and names its keys. */
+  async function assertTailIsDoubted(...inputs: string[]): Promise<void> {
+    const { verdict, revision, affected } = await recover(inputs, { keepsTail: true }, plainContext());
+    if (revision === 11) return;
+    assert.equal(verdict, 'PARTIAL');
+    assert.match(affected.flatMap(({ examples }) => examples.map(({ key }) => latin1(key))).join(), /stale/);
+  }
+
   for (const version of ['3.4.0', '3.6.0']) {
     for (const [title, later] of Object.entries({ lease: grant(5n), role: { authRoleAdd: { name: 'new' } } }))
       test(`does not keep the tail against a backup of etcd ${version} with a new ${title}`, async (t) => {
@@ -98,10 +107,15 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
         const backup = join(scratch(t), 'backup.db');
         for (const content of [bytes, Buffer.from(bytes).fill(0, bytes.length - 8)]) {
           writeFileSync(backup, content);
-          const { verdict, revision } = await recover([deposed, backup], { keepsTail: true }, plainContext());
-          assert.ok(verdict === 'PARTIAL' || revision === 11, `${verdict} at revision ${revision}`);
+          await assertTailIsDoubted(deposed, backup);
         }
       });
+
+    test(`does not keep the tail against a damaged later database of etcd ${version} beside it`, async (t) => {
+      const { deposed, bytes } = await depose(t, version, grant(5n));
+      writeFileSync(databasePath(deposed), bytes.subarray(0, -32).fill(0, 0, 4096));
+      await assertTailIsDoubted(deposed);
+    });
 
     test(`recovers the current member of etcd ${version}`, async (t) => {
       const { deposed, current } = await depose(t, version, put('real'));
@@ -144,7 +158,8 @@ test('reports a later raft snapshot that is passed as a file', async (t) => {
   const point = { index: member.lastIndex + 5, term: member.term };
   const snap = join(scratch(t), formatSnapName(point));
   writeFileSync(snap, snapFile(point));
-  const { losses } = await recover([await member.directory(), snap], {}, plainContext());
+  const { losses, warnings } = await recover([await member.directory(), snap], {}, plainContext());
+  assert.deepEqual(warnings, []);
   assert.match(losses.map(({ message }) => message).join(), /the cluster has reached entry 17/);
 });
 
