@@ -162,6 +162,19 @@ describe('target versions', () => {
     assert.equal(after.get('cluster/clusterVersion'), '3.6.0');
   });
 
+  test('drops a downgrade with which etcd 3.5 does not start', async (t) => {
+    const dir = scratch(t);
+    const path = join(dir, 'downgrading.db');
+    writeFileSync(path, readFileSync(fixture('snap/snap-3.5.db')).subarray(0, -32));
+    await editBolt(realDisk(), path, (tx) => {
+      const row = Buffer.from('{"target-version":"3.4.0","enabled":true}');
+      tx.ensureBucket(Buffer.from('cluster')).put(Buffer.from('downgrade'), row);
+    });
+    const { notes } = await restoreA(join(dir, 'out'), { isHashCheckSkipped: true }, path);
+    assert.doesNotMatch(notes.join(), /downgrade/);
+    assert.equal(readDatabaseRows(dbOf(join(dir, 'out'))).get('cluster/downgrade'), undefined);
+  });
+
   test('keeps a downgrade in progress unless the result is for its target version', async (t) => {
     const dir = scratch(t);
     const path = join(dir, 'downgrading.db');

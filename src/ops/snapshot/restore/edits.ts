@@ -9,6 +9,7 @@ import { CLUSTER_VERSION, DOWNGRADE } from '../../../store/schema/buckets.ts';
 import { editsOf, mergeEdits, planMigration, setRow } from '../../../store/schema/migrate.ts';
 import { ORIGIN_KEY } from '../../../store/schema/origin.ts';
 import { encodeIndex } from '../../../store/schema/rows.ts';
+import type { SchemaState } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
@@ -35,11 +36,15 @@ export function planEdits(
     setRow(edits, 'key', key, new Uint8Array());
     setRow(edits, 'meta', SCHEDULED_KEY, encodeMark(bump.newRevision));
   }
-  if (clusterVersion !== undefined) {
-    setRow(edits, 'cluster', CLUSTER_VERSION, Buffer.from(clusterVersion));
+  if (clusterVersion !== undefined) setRow(edits, 'cluster', CLUSTER_VERSION, Buffer.from(clusterVersion));
+  if (clusterVersion !== undefined || endsDowngrade(facts.state, target))
     setRow(edits, 'cluster', DOWNGRADE, undefined);
-  }
   return { edits, clusterVersion };
+}
+
+/** Returns whether an enabled downgrade must be dropped. etcd 3.5 does not start with one, and so cannot cancel it. */
+export function endsDowngrade({ downgrade }: SchemaState, target: Version): boolean {
+  return downgrade?.isEnabled === true && !TRAITS[target].hasStorageVersion;
 }
 
 /**

@@ -5,6 +5,7 @@ import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
+import { endsDowngrade } from './edits.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { neededFlags, type NextStep, nextStepsOf, type RestoredMember } from './next-steps.ts';
 import type { OldMembers } from './old-members.ts';
@@ -120,11 +121,12 @@ export function makeReport({ snapshot, result, choices, oldMembers, ...given }: 
  * version does not count, because it ends as soon as the servers connect.
  */
 function isDowngrading(
-  { downgrade }: SchemaState,
+  state: SchemaState,
   { clusterVersion, clusterVersionBefore, targetVersion }: RestoreReport,
 ): boolean {
+  const { downgrade } = state;
   const goal = downgrade?.isEnabled ? parseVersion(downgrade.targetVersion) : undefined;
-  const isKept = clusterVersion === clusterVersionBefore;
+  const isKept = clusterVersion === clusterVersionBefore && !endsDowngrade(state, targetVersion);
   return isKept && goal !== undefined && compareMinor(goal, parseVersion(targetVersion)!) < 0;
 }
 
