@@ -2,7 +2,8 @@
  * Parses URL lists like etcd's flags: sorted, and normalized like Go's net/url. Errors use etcd's messages. Source:
  * etcd v3.6 client/pkg/types/urls.go.
  */
-import type { ToolError } from '../errors.ts';
+import { CorruptError, type ToolError } from '../errors.ts';
+import { formatId } from './ids.ts';
 
 /** Creates the error for an invalid URL. */
 type Refuse = (message: string) => ToolError;
@@ -53,4 +54,25 @@ export function addressOf(url: string): Address {
   if (scheme.startsWith('unix')) return { isSecure, kind: 'unix', path: rest };
   const [, bracketed, plain, port] = /(?:^|@)(?:\[([^\]]*)\]|([^:@]*)):(\d*)$/.exec(rest) ?? [];
   return { isSecure, kind: 'tcp', host: bracketed ?? plain ?? '', port: Number(port) };
+}
+
+/** Returns why no peer can connect to a member. A peer panics when it loads such a member. */
+export function findPeerUrlProblem({
+  id,
+  peerUrls,
+}: {
+  id: bigint;
+  peerUrls: readonly string[];
+}): string | undefined {
+  const member = `member ${formatId(id)}`;
+  try {
+    parseUrls(
+      peerUrls,
+      (why) => new CorruptError('schema.membership', `${member} has an invalid peer URL: ${why}`),
+    );
+  } catch (error) {
+    if (!(error instanceof CorruptError)) throw error;
+    return error.message;
+  }
+  return peerUrls.length === 0 ? `${member} has no peer URL` : undefined;
 }

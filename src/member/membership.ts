@@ -7,11 +7,9 @@
  * voters.
  */
 import { plural } from '../bytes/text/humanize.ts';
-import { CorruptError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { Member } from '../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../format/proto/raftpb.ts';
-import { parseUrls } from '../format/urls.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import type { EffectiveWal } from './effective-wal.ts';
@@ -123,27 +121,6 @@ export function describePeers(memberCount: number): string[] {
 /** Returns the ids of the members that are not learners. */
 export function voterIdsOf(members: readonly Member[]): bigint[] {
   return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
-}
-
-/** Returns why no peer can connect to a member. A peer panics when it loads such a member. */
-export function findPeerUrlProblem({
-  id,
-  peerUrls,
-}: {
-  id: bigint;
-  peerUrls: readonly string[];
-}): string | undefined {
-  const member = `member ${formatId(id)}`;
-  try {
-    parseUrls(
-      peerUrls,
-      (why) => new CorruptError('schema.membership', `${member} has an invalid peer URL: ${why}`),
-    );
-  } catch (error) {
-    if (!(error instanceof CorruptError)) throw error;
-    return error.message;
-  }
-  return peerUrls.length === 0 ? `${member} has no peer URL` : undefined;
 }
 
 /** Returns whether `etcdutl backup` has replaced the members with its placeholder. Source: etcd v3.5 etcdutl/etcdutl/backup_command.go. */

@@ -12,11 +12,11 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
-import { findPeerUrlProblem } from '../../member/membership.ts';
 import { entriesToApply } from '../../member/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
+import { PanicError, RestrictedError } from '../../store/apply/rejected.ts';
 import { REPLAY_RULES, type ReplayRules } from '../../store/apply/replay-rules.ts';
-import { needsDeletedKey } from '../../store/apply/txn.ts';
+import { hasUnknownSortTarget, needsDeletedKey } from '../../store/apply/txn.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -79,15 +79,21 @@ function knownMemberIds({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): Membe
 }
 
 /**
- * Returns the fault of a request that etcd validates before it writes the entry, and applies without a check. Source:
+ * Returns the fault of a request that etcd applies without a check. Source:
  * etcd v3.6 server/etcdserver/apply/apply.go, server/etcdserver/txn/txn.go.
  */
-function faultOf(request: InternalRaftRequest, { memberIds, rules }: Trial): string | undefined {
+function faultOf(request: InternalRaftRequest, { applier, memberIds, rules }: Trial): string | undefined {
   const { txn, alarm, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
   const isEmpty = (op: RequestOp): boolean => !op.requestPut && !op.requestRange && !op.requestDeleteRange;
   if (txn && flatten({ requestTxn: txn }).some(isEmpty)) return 'its transaction has an empty operation';
   if (rules.panicsOnUnknownAlarm && alarm?.action === ALARM_ACTION.activate && !(alarm.alarm in ALARM_NAMES))
     return `it raises an alarm of the unknown type ${alarm.alarm}`;
+  if (rules.panicsOnEmptyRequests) {
+    const { authRoleGrantPermission: grant } = request;
+    if (grant && !grant.perm && applier.users.role(grant.name)) return 'it grants no permission';
+    if (alarm?.action === ALARM_ACTION.activate && !alarm.alarm && !alarm.memberId)
+      return 'it raises an alarm without a type and a member';
+  }
   if (attributes) {
     const member = `member ${formatId(attributes.memberId)}`;
     if (!attributes.memberAttributes) return `the attributes of ${member} have no content`;
@@ -103,15 +109,15 @@ function faultOf(request: InternalRaftRequest, { memberIds, rules }: Trial): str
  * reject it with an ordinary error.
  */
 function tryApply(entry: WalEntry, trial: Trial): string | typeof DEPENDS_ON_KEYS | undefined {
-  const { applier, appliesWrites } = trial;
+  const { applier, appliesWrites, rules } = trial;
   try {
     if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, trial);
     const request = v3RequestOf(entry);
     const write = appliesWrites ? undefined : writeOf(request);
-    if (write && mayNeedDeletedKey(write)) return DEPENDS_ON_KEYS;
-    const applied = write ? undefined : applier.apply(entry, entry.at);
-    if (applied?.rejection?.code === 'apply.panic')
-      return 'its transaction deletes a key, and then puts it with its old value or lease';
+    if (write && mayPanic(write)) return DEPENDS_ON_KEYS;
+    const applied = write ? undefined : applier.apply(entry, entry.at, rules);
+    if (applied?.rejection instanceof PanicError) return applied.rejection.fault;
+    if (applied?.rejection instanceof RestrictedError) return undefined;
     return request && faultOf(request, trial);
   } catch (error) {
     if (error instanceof CorruptError) return error.message;
@@ -119,9 +125,11 @@ function tryApply(entry: WalEntry, trial: Trial): string | typeof DEPENDS_ON_KEY
   }
 }
 
-function mayNeedDeletedKey(write: RequestOp): boolean {
+/** Returns whether etcd panics on some branch of a transaction. */
+function mayPanic(write: RequestOp): boolean {
   if (!write.requestTxn) return false;
   const ops = flatten(write);
+  if (ops.some(({ requestRange }) => requestRange && hasUnknownSortTarget(requestRange))) return true;
   const deletions = ops.flatMap(({ requestDeleteRange }) => requestDeleteRange ?? []);
   return ops.some(({ requestPut }) => requestPut && needsDeletedKey(requestPut, deletions));
 }
@@ -141,10 +149,8 @@ function tryChange(entry: WalEntry, { applier, ownId }: Trial): string | undefin
       ? `it removes ${member}, the last voter`
       : undefined;
   if (!context?.length) return `the change of ${member} has no member data`;
-  const { id, peerUrls, isPromote } = decodeMemberChange(context);
-  if (rejection) return undefined;
-  if (id !== nodeId) return `the change of ${member} holds the data of member ${formatId(id)}`;
+  const { id } = decodeMemberChange(context);
   // A member does not connect to itself.
-  if (isPromote || id === ownId) return undefined;
-  return findPeerUrlProblem({ id, peerUrls });
+  if (rejection) return rejection instanceof PanicError && id !== ownId ? rejection.fault : undefined;
+  return id === nodeId ? undefined : `the change of ${member} holds the data of member ${formatId(id)}`;
 }

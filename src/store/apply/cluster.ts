@@ -18,9 +18,10 @@ import type {
 import { CONF_CHANGE_TYPE, type ConfChange } from '../../format/proto/raftpb.ts';
 import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../../format/proto/v2-paths.ts';
 import type { V2Request } from '../../format/proto/v2pb.ts';
+import { findPeerUrlProblem } from '../../format/urls.ts';
 import type { Backend } from '../backend/backend.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../schema/buckets.ts';
-import { rejected } from './rejected.ts';
+import { PanicError, rejected } from './rejected.ts';
 
 /**
  * etcd's default limit on the number of learners. A server flag can raise the limit, but the WAL does not record the
@@ -118,15 +119,14 @@ export class Cluster {
     if (change?.isPromote && !this.#member(id)!.isLearner)
       throw rejected('membership: can only promote a learner member');
     if (type === CONF_CHANGE_TYPE.removeNode || change?.isPromote) return;
-    const taken = new Set(
-      this.members()
-        .filter((member) => member.id !== id)
-        .flatMap(({ peerUrls }) => peerUrls),
-    );
+    const peers = this.members().filter((member) => member.id !== id);
+    const taken = new Set(peers.flatMap(({ peerUrls }) => peerUrls));
     if (change!.peerUrls.some((url) => taken.has(url))) throw rejected('membership: peerURL exists');
     const isLearner = type === CONF_CHANGE_TYPE.addLearnerNode && change!.isLearner;
     if (isLearner && this.members().filter((member) => member.isLearner).length >= LEARNERS_MAX)
       throw rejected('membership: too many learner members in cluster');
+    const problem = peers.length > 0 ? findPeerUrlProblem(change!) : undefined;
+    if (problem) throw new PanicError('etcdserver: given member URLs are invalid', problem);
   }
 
   #storeConfState(): void {

@@ -13,6 +13,17 @@ export function rejected(text: string): ToolError {
   return new ToolError('apply.rejected', text);
 }
 
+/** A request on which etcd exits, also at each later start. It therefore never takes effect. */
+export class PanicError extends ToolError {
+  /** The fault of the request, for an operator. The message is for a client. */
+  readonly fault: string;
+
+  constructor(text: string, fault: string) {
+    super('apply.panic', text);
+    this.fault = fault;
+  }
+}
+
 /** A state of the cluster that forbids a request which is valid in itself. */
 export type Restriction = 'alarm' | 'permission' | 'auth-revision';
 

@@ -24,6 +24,8 @@ export interface ReplayRules {
   hashesEmptyPassword?: boolean;
   /** Whether raising an alarm of an unknown type stops etcd, also at each later start. Seen in etcd 3.5. */
   panicsOnUnknownAlarm?: boolean;
+  /** Whether an alarm or a grant without content stops etcd, also at each later start. Seen in etcd 3.4.23. */
+  panicsOnEmptyRequests?: boolean;
   /** Whether a permission check can see an old row of its user; see `member/outdated-users.ts`. */
   mayReadOldUsers?: boolean;
 }
@@ -34,6 +36,7 @@ export const REPLAY_RULES: Record<Version, ReplayRules> = {
     alarmReplacesChecks: true,
     mayGrantEmptyRange: true,
     hashesEmptyPassword: true,
+    panicsOnEmptyRequests: true,
   },
   '3.5': {
     dropsTxnReads: true,

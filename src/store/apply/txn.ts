@@ -4,7 +4,6 @@
  */
 import { compareBytes } from '../../bytes/memory/order.ts';
 import type { Steps } from '../../bytes/work/steps.ts';
-import { ToolError } from '../../errors.ts';
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -18,7 +17,10 @@ import {
   type Compare,
   type DeleteRangeRequest,
   type PutRequest,
+  type RangeRequest,
   type RequestOp,
+  SORT_ORDER,
+  SORT_TARGET,
   type TxnRequest,
 } from '../../format/proto/rpcpb.ts';
 import type { KeyChange } from '../mvcc/key-change.ts';
@@ -28,8 +30,10 @@ import { assertAmong, type MvccStore, rangeOf, scanOf } from '../mvcc/store.ts';
 import type { Head, Stored } from '../mvcc/stored-cache.ts';
 import type { Leases } from './leases.ts';
 import { answerRange, type ReadContext, readRange } from './range.ts';
-import { rejected } from './rejected.ts';
+import { PanicError, rejected } from './rejected.ts';
 
+const SORT_ORDERS: readonly number[] = Object.values(SORT_ORDER);
+const SORT_TARGETS: readonly number[] = Object.values(SORT_TARGET);
 const NO_KEY: Head = { key: '', createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
 /** The state that key requests use. */
@@ -137,11 +141,24 @@ function check(space: KeySpace, { ops }: Chosen, deletions: DeleteRangeRequest[]
     else if (op.requestPut) {
       checkKey(space, op.requestPut);
       if (needsDeletedKey(op.requestPut, deletions))
-        throw new ToolError('apply.panic', 'etcdserver: key not found');
+        throw new PanicError(
+          'etcdserver: key not found',
+          'its transaction deletes a key, and then puts it with its old value or lease',
+        );
       checkLease(space, op.requestPut);
-    } else if (op.requestRange && op.requestRange.revision !== 0n)
-      space.keys.assertHeld(Number(op.requestRange.revision));
+    } else if (op.requestRange) checkRange(space, op.requestRange);
   }
+}
+
+function checkRange({ keys }: KeySpace, range: RangeRequest): void {
+  if (range.revision !== 0n) keys.assertHeld(Number(range.revision));
+  if (hasUnknownSortTarget(range))
+    throw new PanicError('etcdserver: invalid sort option', 'its transaction sorts by an unknown target');
+}
+
+/** Returns whether etcd panics when it sorts the range. Since 3.6, it refuses the request before it writes the entry. */
+export function hasUnknownSortTarget({ sortTarget, sortOrder }: RangeRequest): boolean {
+  return !SORT_TARGETS.includes(sortTarget) && SORT_ORDERS.includes(sortOrder);
 }
 
 /**

@@ -2,6 +2,7 @@
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import { hashSync } from '../../format/bcrypt.ts';
+import { KEY_SIZE_MAX } from '../../format/bolt/layout.ts';
 import type {
   AuthRoleGrantPermissionRequest,
   AuthRoleRevokePermissionRequest,
@@ -19,7 +20,7 @@ import {
 import type { Backend } from '../backend/backend.ts';
 import { encodeIndex, indexOf } from '../schema/rows.ts';
 import { intervalOf, KeyIntervals } from './key-intervals.ts';
-import { rejected } from './rejected.ts';
+import { PanicError, rejected } from './rejected.ts';
 
 export const ROOT = 'root';
 /** etcd's default for `--bcrypt-cost`. */
@@ -205,7 +206,7 @@ export class Users {
     // Only etcd 3.4 adds a user without a hash, and it hashes an empty password too.
     const isPlain = request.hashedPassword === '';
     const password = options.noPassword ? NO_PASSWORD : this.#hashOf(request, isPlain);
-    this.#writeUser({ name: encodeString(name), password, roles: [], options });
+    this.#writeUser({ name: rowKeyOf(name), password, roles: [], options });
   }
 
   changePassword(request: AuthUserChangePasswordRequest): void {
@@ -248,7 +249,7 @@ export class Users {
   addRole(name: string): void {
     if (name === '') throw rejected('etcdserver: role name is empty');
     if (this.role(name)) throw rejected('etcdserver: role name already exists');
-    this.#writeRole({ name: encodeString(name), keyPermission: [] });
+    this.#writeRole({ name: rowKeyOf(name), keyPermission: [] });
     this.#advance();
   }
 
@@ -297,6 +298,15 @@ export class Users {
     this.#writeRole({ ...role, keyPermission });
     this.#advance();
   }
+}
+
+function rowKeyOf(name: string): Uint8Array {
+  const key = encodeString(name);
+  if (key.length <= KEY_SIZE_MAX) return key;
+  throw new PanicError(
+    'etcdserver: request is too large',
+    `it adds a name of more than ${KEY_SIZE_MAX} bytes`,
+  );
 }
 
 /** Returns whether the permission covers at least one key. */
