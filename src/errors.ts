@@ -165,6 +165,7 @@ export const CODES = {
   'mvcc.mod-revision': ['records', 'the mod revision of a record differs from its revision key'],
   'mvcc.history': ['records', 'create revision or version contradict the history of the key'],
   'mvcc.gap': ['records', 'revisions are missing'],
+  'mvcc.lost-record': ['records', 'the last commit lacks records that no compaction has removed'],
   'mvcc.tombstone': ['records', 'a tombstone is malformed or deletes nothing'],
   'mvcc.lease': ['records', 'a key names a lease that does not exist'],
   'mvcc.compaction': ['records', 'the compaction marks contradict each other or the records'],

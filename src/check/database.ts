@@ -4,7 +4,7 @@
  */
 import type { Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { affectedBy, CorruptError, findingOf, type FindingSink } from '../errors.ts';
+import { affectedBy, CorruptError, findingOf, type FindingSink, throwDamage } from '../errors.ts';
 import type { BoltFile, Bucket } from '../format/bolt/file.ts';
 import { checkFreelist } from '../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
@@ -18,6 +18,7 @@ import { LeaseIdSet } from '../store/schema/lease-ids.ts';
 import { type Row, RowCollector } from '../store/schema/rows.ts';
 import { HistoryCheck } from './history.ts';
 import { checkLeaseRows } from './leases.ts';
+import { compareWithPreviousCommit } from './previous-commit.ts';
 
 /** Sinks of the requested layers. */
 export interface DatabaseSinks {
@@ -121,7 +122,17 @@ export async function walkDatabase(
     walk.lostBuckets.add(bucket.label);
   }
   if (bolt.isRootLost) incomplete.add('content').add('schema');
-  if (!skipsRecords) checkFreelist(bolt);
+  if (skipsRecords) return walk;
+  if (sinks.content && !bolt.checker.hasDamage) {
+    const strict = { pages: throwDamage, content: throwDamage, schema: throwDamage };
+    const finding = await compareWithPreviousCommit(
+      bolt,
+      (older) => walkDatabase(older, strict, pacer),
+      pacer,
+    );
+    if (finding) sinks.content(finding);
+  }
+  checkFreelist(bolt);
   return walk;
 }
 

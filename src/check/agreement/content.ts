@@ -19,6 +19,7 @@ import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
 import { restrictionsOf } from './restrictions.ts';
 import { changeOf, keyOfChange, RevisionReader } from './revisions.ts';
 import type { Subject } from './subject.ts';
+import { findUnreachedWrite } from './unreached-write.ts';
 import { differingPart, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
 
 /** Counts that show how much of the database was compared with the WAL. */
@@ -47,8 +48,11 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
   const findings = differences.toReversed().map((difference) => describe(difference, input));
   if (ahead) findings.unshift(describeAhead(ahead, input));
   else if (hasUnexplained(best, input)) findings.unshift(describeUnexplained(best, input));
-  const atEnd = findings.length === 0 ? await checkLastWrite(subject, input, best.newestIndex) : undefined;
-  if (atEnd) findings.push(atEnd);
+  if (findings.length === 0) {
+    const atEnd =
+      (await checkLastWrite(subject, input, best.newestIndex)) ?? (await findUnreachedWrite(subject, input));
+    if (atEnd) findings.push(atEnd);
+  }
   for (const { key, ...finding } of findings)
     subject.sink({ ...finding, where: { file: subject.file, ...(key && { key: latin1(key) }) } });
   if (findings.length === 0) await kept.check(subject, input, best.low);

@@ -7,6 +7,7 @@ import type { BackendView, Pair, ScanRange } from './backend.ts';
 const RECORDS = 'key';
 
 export class BoltView implements BackendView {
+  readonly source: Source;
   readonly #bolt: BoltFile;
   readonly #reader: TreeReader;
 
@@ -15,6 +16,7 @@ export class BoltView implements BackendView {
    * they find damage. The caller remains responsible for closing `source`.
    */
   constructor(source: Source, options: { cacheBytes?: number } = {}) {
+    this.source = source;
     this.#bolt = new BoltFile(source, { isReread: true });
     this.#reader = new TreeReader(this.#bolt.pages, this.#bolt.checker, options.cacheBytes);
   }
