@@ -1,16 +1,13 @@
 /** Finds how far a damaged database had got, from all of its pages. */
 import type { Source } from '../bytes/disk/source.ts';
-import { isForeignWal } from '../check/agreement/position.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
 import { eachPage, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
 import type { Page } from '../format/bolt/page.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { RecordView } from '../store/mvcc/record.ts';
-import type { SchemaState } from '../store/schema/state.ts';
 
 /** The highest revision and consistent index in a file; 0 if there is none. */
 export interface LastPosition {
@@ -92,15 +89,4 @@ function consistentIndexIn({ bytes, start, size }: Page): number {
 /** Returns whether the last record is older than the compaction. A stale page causes that, but so can a last deletion. */
 export function endsBeforeCompaction(source: Source): boolean {
   return lastRecordRevision(new BoltFile(source)) < compactRevisionOf(readMarks(new BoltFile(source)));
-}
-
-/**
- * Returns whether the previous commit is further on the WAL than the last one, whose root is then stale. A root from before
- * a restore is not on the WAL at all, whatever its index.
- */
-export function hasStaleRoot(live: SchemaState, older: SchemaState | undefined, wal: EffectiveWal): boolean {
-  const index = older?.consistentIndex ?? 0;
-  if (!older || wal.termAt(index) !== (older.term ?? -1)) return false;
-  const isRenumbered = isForeignWal({ schema: live, wal }) && !isForeignWal({ schema: older, wal });
-  return isRenumbered || index > (live.consistentIndex ?? 0);
 }

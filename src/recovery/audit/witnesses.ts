@@ -9,7 +9,7 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
-import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
+import { type Metas, readMetas } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import {
@@ -22,12 +22,8 @@ import {
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
-import {
-  endsBeforeCompaction,
-  hasStaleRoot,
-  type LastPosition,
-  scanLastPosition,
-} from '../../state/last-position.ts';
+import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
+import { hasStaleRoot } from '../../state/stale-root.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
@@ -171,9 +167,7 @@ async function examineDatabase(
 
   const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
   const treeRevision = orUndefined(() => newestRevision(new BoltFile(source)));
-  const older = metas && withOlderMeta(source, metas);
-  const olderSchema = older && member?.wal && orUndefined(() => schemaOfBolt(new BoltFile(older)));
-  if (schema && olderSchema && hasStaleRoot(schema, olderSchema, member.wal!.wal))
+  if (isTreeIntact && member?.wal && (await hasStaleRoot(source, member.wal.wal, pacer)))
     damage ??= 'its previous commit has applied later entries';
   const pageSize = metas?.pageSize ?? guessPageSize(source);
   const mayBeStale = isTreeIntact && !isSealed && !member?.wal && endsBeforeCompaction(source);

@@ -10,12 +10,8 @@ import { affectedBy, CorruptError, ignoreDamage, ToolError } from '../../errors.
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { assertUndamaged } from '../../state/base.ts';
-import {
-  endsBeforeCompaction,
-  hasStaleRoot,
-  type LastPosition,
-  scanLastPosition,
-} from '../../state/last-position.ts';
+import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
+import { hasStaleRoot } from '../../state/stale-root.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
@@ -168,7 +164,7 @@ export class InputDatabase {
   async #findStaleEnd(pacer: Pacer): Promise<ToolError | undefined> {
     const { live } = this;
     const wal = this.member?.wal?.wal;
-    if (live && wal && hasStaleRoot(live.schema, this.older?.schema, wal))
+    if (wal && (await hasStaleRoot(this.lenient, wal, pacer)))
       return new CorruptError('agreement.lost-write', 'its previous commit has applied later entries');
     if (!live || !(wal ? (live.index ?? 0) > wal.lastIndex : endsBeforeCompaction(this.lenient)))
       return undefined;
