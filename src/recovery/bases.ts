@@ -107,7 +107,7 @@ async function candidateOf(
   const isRestoredFrom = await isRestoreSource(database, tree, readable);
   const point = isRestoredFrom
     ? { index: 0, term: undefined }
-    : { index: tree.index!, term: termOf(database, tree) };
+    : { index: tree.index!, term: termOf(database, tree, readable.wals) };
   const state = { point, revision, compactRevision };
   const open = async (): Promise<RecoveryBase | undefined> => {
     if (!(await isUsable(database, tree, { ...readable, wals: isRestoredFrom ? [] : readable.wals })))
@@ -133,14 +133,20 @@ async function candidateOf(
 /** Returns the term of a tree's last entry. If the WAL of its directory leads to it, that term has a checksum. */
 function termOf(
   { member }: InputDatabase,
-  { schema, index, source, revision }: StateTree,
+  { schema: { term }, index = 0, source, revision }: StateTree,
+  wals: readonly InputWal[],
 ): number | undefined {
-  const { term } = schema;
-  const wal = member?.wal?.wal;
-  if (!wal || term === undefined || (wal.termAt(index!) ?? term) === term || index! <= wal.lastForcedIndex)
-    return term;
-  const isOnWal = leadsTo(wal, lastWritesOf(new BoltView(source), revision), { index, term: undefined });
-  return isOnWal ? wal.termAt(index!) : term;
+  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  const isOn = (wal: EffectiveWal): boolean => leadsTo(wal, lastWrites, { index, term: undefined });
+  const own = member?.wal?.wal;
+  if (term === undefined) {
+    // etcd 3.4 stores no term. Only a later leader can have applied other entries than those of an uncommitted tail.
+    const mayBeReplaced = ({ wal }: InputWal): boolean => wal.commit < index && !isOn(wal);
+    const isLater = !own && lastWrites.length > 0 && wals.length > 0 && wals.every(mayBeReplaced);
+    return isLater ? Math.max(...wals.map(({ wal }) => wal.reader.lastTerm)) + 1 : undefined;
+  }
+  if (!own || (own.termAt(index) ?? term) === term || index <= own.lastForcedIndex) return term;
+  return isOn(own) ? own.termAt(index) : term;
 }
 
 function once<T>(run: () => Promise<T>): () => Promise<T> {
@@ -160,6 +166,9 @@ async function isUsable(
   readable: ReadableInputs,
 ): Promise<boolean> {
   const { pacer } = readable;
+  // A stale page can put the live tree behind the older one, which is then tried first.
+  if (database.live && tree.revision > database.live.revision)
+    await isUsable(database, database.live, readable);
   const isLiveIntact = await database.check(pacer);
   if (tree === database.live) {
     if (isLiveIntact) database.damage = await findDisagreement(database, tree, readable);
@@ -192,7 +201,7 @@ async function findWalContradiction(
   const { source } = tree;
   const schema = {
     ...tree.schema,
-    term: tree.index === undefined ? tree.schema.term : termOf(database, tree),
+    term: tree.index === undefined ? tree.schema.term : termOf(database, tree, wals),
   };
   const index = schema.consistentIndex ?? 0;
   const own = database.member?.wal;
@@ -368,7 +377,7 @@ export async function findForeignWal({
       ...(schema.confState?.voters ?? []),
     ];
     const isExcused = member ? otherIds.includes(wal.reader.metadata!.nodeId) : isNewcomer || mayPrecede;
-    if (!isExcused) return foreignWal({ file: name, wal });
+    if (!isExcused) return member ? foreignWal({ file: name, wal }) : differentHistories(name, wals[0]!.path);
   }
   return undefined;
 }

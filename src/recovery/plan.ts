@@ -346,6 +346,12 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
   const { goal, wal, candidates } = job;
   const later = candidates.filter((candidate) => isPastGoal(candidate, goal));
   let best: Replayed | undefined;
+  let unresolved: ToolError | undefined;
+  // Another base may hold the records that show the revision of an entry.
+  const postpone = (error: unknown): undefined => {
+    if (!(error instanceof ToolError) || error.code !== 'recover.until') throw error;
+    unresolved ??= error;
+  };
   for (const candidate of [...candidates.filter((one) => !later.includes(one)), ...later.reverse()]) {
     const isLater = later.includes(candidate);
     if (best && !isLater && !(isDetached(best, wal) && wal.continues(candidate.point))) continue;
@@ -355,10 +361,11 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
       const committed = await replayTo(base, { ...job, keepsTail: false });
       if (!isFurther(committed!, best)) continue;
     }
-    const attempt = base && (await replayTo(base, job));
+    const attempt = base && (await replayTo(base, job).catch(postpone));
     if (attempt?.isAtGoal) return attempt;
     if (attempt && (!best || isFurther(attempt, best))) best = attempt;
   }
+  if (unresolved) throw unresolved;
   return best;
 }
 

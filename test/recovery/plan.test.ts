@@ -1,5 +1,6 @@
 /** Inputs on which `recover` has once claimed too much, or has left data behind. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
   mkdirSync,
@@ -574,4 +575,20 @@ test('names the damaged key that has replaced a missing one', async (t) => {
   const { affected } = await recover([await member.directory({ firstIndex: 4 })], {}, plainContext());
   const named = affected.flatMap(({ examples }) => examples.map(({ key }) => Buffer.from(key).toString()));
   assert.ok(named.includes('xod'), named.join());
+});
+
+test('rebuilds a lost leaf below the compaction from the first entries of a purged WAL', async (t) => {
+  const member = await memberWith(t, ...largePuts(60), compact(61));
+  const database = await member.commit();
+  const leaf = leafOf(database, 30);
+  const first = mapDatabase(database).records.find(({ page }) => page === leaf)!.main;
+  const dataDir = await member.directory({ database: zeroPage(database, leaf), firstIndex: first });
+  assert.equal((await run(t, [dataDir])).values.size, 60);
+});
+
+test('sets aside a pipe in a folder of backups', async (t) => {
+  const member = await memberWith(t, ...puts(3));
+  const folder = dirname(fileOf(t, await backupOf(member)));
+  execFileSync('mkfifo', [join(folder, 'pipe')]);
+  assert.match((await run(t, [await member.directory(), folder])).warnings.join(), /pipe is unreadable/);
 });

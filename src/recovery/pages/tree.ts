@@ -89,24 +89,27 @@ function lastRecordOf(source: Source): { revision: number; isOpenEnded: boolean 
 
 /**
  * Marks the live tree of a damaged file that may lead to the pages of an older commit. `lacksWrites` is set if the tree
- * is known to end too early. Its last leaf is then stale, or a page above it.
+ * is known to end too early. Its last leaf is then stale, or a page above it. `hasWrongKeys` is set if a compacted
+ * tree is contradicted in some key, so that it may be only a part of an earlier tree.
  */
 export function withStaleMark(
   live: StateTree,
   older: StateTree | undefined,
-  lacksWrites: boolean,
+  { lacksWrites, hasWrongKeys }: { lacksWrites: boolean; hasWrongKeys: boolean },
 ): StateTree {
   if (live.isOpenEnded) return live;
-  const isStale = (older?.revision ?? 0) > live.revision || (lacksWrites && !hasOwnRoot(live));
+  const isStale =
+    (older?.revision ?? 0) > live.revision || ((lacksWrites || hasWrongKeys) && !hasOwnRoot(live));
   if (isStale) return { ...live, isStale, isOpenEnded: true, revision: Math.max(live.compactRevision, 1) };
   return lacksWrites ? { ...live, isOpenEnded: true } : live;
 }
 
-/** Returns whether bucket `key` looks like a whole tree: it has several leaves, and reaches its compaction. */
+/** Returns whether bucket `key` looks like a whole tree: it is inline or has several leaves, and reaches its compaction. */
 function hasOwnRoot({ source, compactRevision }: StateTree): boolean {
   const bolt = new BoltFile(source, { report: () => {} });
-  const leaves = bolt.leaves(bolt.bucket('key')!, {});
-  const hasLeaves = leaves.next() !== undefined && leaves.next() !== undefined;
+  const bucket = bolt.bucket('key')!;
+  const leaves = bolt.leaves(bucket, {});
+  const hasLeaves = bucket.root === 0 || (leaves.next() !== undefined && leaves.next() !== undefined);
   return hasLeaves && lastRecordOf(source).revision >= compactRevision;
 }
 

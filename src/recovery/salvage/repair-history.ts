@@ -124,7 +124,8 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     else if (isOld && set.isDisputed(record)) record.doubt = 'conflict';
     // A stale or damaged page must not override a record that is known to have survived the compaction.
     const mayBeWrong = !set.mayHaveStaleLeaf && (record.origin.by !== 'WAL' || record.doubt !== undefined);
-    if (isOld && id !== -1 && mayBeWrong && !hasSurvived(record) && hasSurvived(newest[id]!)) {
+    const followsSurvivor = isOld && id !== -1 && !newest[id]!.isTombstone && hasSurvived(newest[id]!);
+    if (followsSurvivor && mayBeWrong && !hasSurvived(record)) {
       ids[at] = -1;
       continue;
     }

@@ -79,7 +79,7 @@ const DATABASES_MAX = COVERAGES_MAX / 2 - 1;
 const ALL_HOLDERS = 2 ** COVERAGES_MAX - 1;
 
 /** Codes of the findings that a stale page causes in a tree whose pages are valid. */
-const HISTORY_CODES = new Set(['mvcc.gap', 'mvcc.history', 'mvcc.tombstone']);
+const HISTORY_CODES = new Set(['mvcc.gap', 'mvcc.history', 'mvcc.lost-record', 'mvcc.tombstone']);
 
 /** The end of the salvaged history. */
 interface HistoryEnd {
@@ -264,9 +264,11 @@ async function treesOf(
     isDisputed &&
     (damage.code === 'agreement.lost-write' ||
       (await database.lastPosition(paged.pacer)).revision > live.revision);
-  const reachable = [live && damage ? withStaleMark(live, older, lacksWrites) : live, older].filter(
-    (tree) => tree !== undefined,
-  );
+  const hasWrongKeys = isDisputed && damage.where?.key !== undefined && live.compactRevision > 0;
+  const reachable = [
+    live && damage ? withStaleMark(live, older, { lacksWrites, hasWrongKeys }) : live,
+    older,
+  ].filter((tree) => tree !== undefined);
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
   const scanned = await scanRoots(paged);
   const isNewer = !isRootCertain && (scanned[0]?.index ?? -1) > (reachable[0]?.index ?? -1);
@@ -319,13 +321,14 @@ async function fillFromWal(
     ...end,
   ];
   const firstAnchored = anchors[0]?.revision ?? 0;
+  const unknown = unknownRevisions(set, compactRevision, []);
   const [hole] = [
+    ...unknown.filter(({ first }) => first < firstAnchored),
     ...lostRevisions(set.records, compactRevision, firstAnchored),
     ...partialRevisions(set, compactRevision, firstAnchored),
   ].sort((a, b) => a.first - b.first);
   if (hole)
     anchors.unshift(...anchorBefore(anchors[0]!, hole.first - 1, wal.entriesIn(0, anchors[0]!.index)));
-  const unknown = unknownRevisions(set, compactRevision, []);
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added: FoundRecord[] = [];
   // The absence of such a record does not show that a compaction has deleted it.
@@ -353,7 +356,7 @@ async function fillFromWal(
       // A record that the compaction deleted only serves to make the earlier records of its key obsolete.
       const isMissing =
         !old && contradicted.size > 0 && contradicted.has(latin1(keyValue.decode(row.value).key));
-      if (isMissing) record.holders = ALL_HOLDERS;
+      if (isMissing && set.isCompacted(record)) record.holders = ALL_HOLDERS;
       const isNeeded =
         old || isMissing || record.main > compactRevision || includesRevision(unknown, record.main);
       if (!isNeeded) record.bytes = new Uint8Array(withoutValue(row.value));
