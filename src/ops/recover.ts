@@ -239,6 +239,11 @@ async function planAndAudit(
   );
   if (end !== undefined && audit.verdict !== 'PARTIAL')
     throw new ToolError('mvcc.future', `${until} is in the future: the inputs end at ${end}`);
+  if (end !== undefined)
+    audit.losses.push({
+      kind: 'later-writes',
+      message: `${until} was not reached: the result ends at ${end}`,
+    });
   return { plan, audit };
 }
 

@@ -57,6 +57,7 @@ export const UNCERTAINTIES = {
   'may-be-deleted': 'may be old or deleted, because only an older input has the record',
   rebuilt: 'rebuilt from the WAL, so the version and the create revision may differ',
   'zero-sector': 'the value includes a zeroed or stale sector and may be damaged',
+  'missing-lease': 'attached to a lease that does not exist, so the key would never expire',
   conflict: 'the inputs disagree about this record',
   'other-history': 'changed since an older input, which may be from after a restore',
   history: 'the record contradicts the history of the key and may be damaged',

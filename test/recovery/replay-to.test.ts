@@ -9,6 +9,7 @@ import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { readState } from '../../src/state/state.ts';
 import type { Until } from '../../src/state/until.ts';
+import { grant } from '../store/apply/state-machine.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { SimulatedMember } from '../support/simulated-member.ts';
@@ -94,7 +95,7 @@ test("reads a directory at etcd's revision of an entry, or points to recover", a
 test('reports transactions with a failing read if no database shows their outcome', async () => {
   const { verdict, losses, revision } = await recover([WAL_DIR], {}, context);
   assert.deepEqual([verdict, revision], ['PARTIAL', LAST.revision]);
-  assert.match(losses[0]!.message, /applied or rejected 2 requests, .* first entry 26/);
+  assert.match(losses[0]!.message, /applied or rejected 2 requests; the first is entry 26/);
 });
 
 test('rejects an entry after the last one', async () => {
@@ -122,4 +123,16 @@ test('goes back to the compacted revision, but not below it', async (t) => {
   }
   for (const until of [{ revision: 7 }, { index: 8 }])
     await assert.rejects(recover(inputs, { until }, context), { code: 'mvcc.compacted' });
+});
+
+test('is not COMPLETE at a revision whose leases and roles were all deleted since', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(grant(1n), { authRoleAdd: { name: 'r' } }, ...puts(3));
+  member.apply({ leaseRevoke: { id: 1n } }, { authRoleDelete: { role: 'r' } }, ...puts(1));
+  const inputs = [await member.directory({ firstIndex: member.lastIndex })];
+  const { limits } = await recover(inputs, { until: { revision: 2 } }, context);
+  assert.deepEqual(limits, [
+    'the leases are those of revision 5',
+    'the users and roles are those of revision 5',
+  ]);
 });

@@ -3,18 +3,16 @@
  * inputs itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
  * `../README.md` explains the proof.
  */
-import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
-import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { type WalEntry } from '../../member/effective-wal.ts';
+import type { EffectiveWal, WalEntry } from '../../member/effective-wal.ts';
 import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import type { Loss } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
+import { requestIn } from '../../state/shared-history.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
-import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAbsentWrites } from './absent-writes.ts';
 import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim } from './case.ts';
@@ -24,7 +22,7 @@ import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
 import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
-import { ACCOUNT_BUCKETS, type PlacedState, placeState } from '../../state/comparison.ts';
+import { placeState } from '../../state/comparison.ts';
 import { auditValues } from './values.ts';
 import { Witnesses } from './witnesses.ts';
 
@@ -115,7 +113,7 @@ async function auditClaim(
   const { losses, keys, limits, guessedIndex, committedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
   if (losses.length > 0) await nameDisputedKeys(audit, source);
-  // Whatever has caused the loss may also have replaced the entries that are not committed.
+  // Another leader may have replaced the entries that are not committed.
   if (losses.length > 0 && committedIndex !== undefined)
     nameKeysOf(setting.witnesses.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted', audit);
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
@@ -145,7 +143,7 @@ function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSo
 function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
   const [first] = witnesses.wals;
   if (schemaTraitsOf(result.schema).usesV2Store && first && !showsV2Store(witnesses, result.index)) {
-    const message = `${first.member?.name ?? first.name} lacks a .snap file, or entries after it, so any keys of the v2 API may be lost`;
+    const message = `any keys of the v2 API may be lost: ${first.member?.name ?? first.name} lacks entries that no .snap file covers`;
     losses.push({ kind: 'bucket', message });
   }
   for (const { name, wal, member } of witnesses.wals) {
@@ -220,35 +218,43 @@ function isRolledBack(source: ProvenSource, { claim: { until }, result }: AuditC
   );
 }
 
-/** Only keys have a history. Records a limit for the other rows, and a loss if users or roles are known to have changed. */
+/**
+ * Only keys have a history. Records a limit for the other rows, unless a WAL shows that they have not changed since the
+ * result. Records a loss if it shows that users or roles have.
+ */
 async function auditRollback(
   source: ProvenSource,
   { claim, result, ownWals, losses, limits, pacer }: AuditCase,
 ): Promise<void> {
-  if (hasRows(result, 'lease')) limits.push(`the leases are those of revision ${source.revision}`);
-  const hasAccounts = ACCOUNT_BUCKETS.some((bucket) => hasRows(source, bucket));
-  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
-  const changed = wal ? lastAccountChange(wal, source.index) : 0;
-  if (changed === 0 && (!hasAccounts || wal?.firstIndex === 1)) return;
-  const after = changed || (wal?.firstIndex ?? Infinity) - 1;
-  const [anchor] = wal
-    ? await findAnchors(source.rows, wal.entries({ after, upTo: source.index }), pacer)
-    : [];
   const until = claim.until!;
-  if ('index' in until ? after <= until.index : anchor && anchor.revision <= result.revision + 1) return;
+  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
+  const precedesResult = async (change: number): Promise<boolean> => {
+    if (!wal) return false;
+    const after = Math.max(change, wal.firstIndex - 1);
+    if ('index' in until) return after <= until.index;
+    const [anchor] = await findAnchors(source.rows, wal.entries({ after, upTo: source.index }), pacer);
+    return anchor !== undefined && anchor.revision <= result.revision + 1;
+  };
+  // etcd 3.4 stores leases ahead of its consistent index.
+  if (!(await precedesResult(lastRequestOf(['leaseGrant', 'leaseRevoke'], wal, Infinity))))
+    limits.push(`the leases are those of revision ${source.revision}`);
+  const changed = lastRequestOf(ACCOUNT_WRITES, wal, source.index);
+  const hasHadAccounts = (source.schema.authRevision ?? 1) > 1;
+  if (!hasHadAccounts || (await precedesResult(changed))) return;
   const message = `the users and roles are those of revision ${source.revision}`;
   if (changed === 0) limits.push(message);
   else losses.push({ kind: 'bucket', message: `${message}, and entry ${changed} has changed them` });
 }
 
-const hasRows = ({ rows }: PlacedState, bucket: BucketName): boolean =>
-  !rows.scan(bucket)[Symbol.iterator]().next().done;
-
-function lastAccountChange(wal: EffectiveWal, upTo: number): number {
-  let last = 0;
-  for (const entry of wal.entries({ after: 0, upTo })) {
-    const request = v3RequestOf(entry);
-    if (request && ACCOUNT_WRITES.some((name) => request[name])) last = entry.index;
+/** Returns the index of the last entry with one of the requests, or 0. */
+function lastRequestOf(
+  names: ReadonlyArray<keyof InternalRaftRequest>,
+  wal: EffectiveWal | undefined,
+  upTo: number,
+): number {
+  for (const entry of wal?.entries({ after: 0, upTo }, 'backward') ?? []) {
+    const request = requestIn(entry);
+    if (names.some((name) => request?.[name])) return entry.index;
   }
-  return last;
+  return 0;
 }

@@ -369,8 +369,9 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   // The WAL beside this database may have been applied to the source.
   if (isOtherHistory && database.member?.wal)
     nameKeysOf([database.member.wal], { after: source.index, upTo: result.index }, 'replayed', audit);
-  for (const other of await findDisputedKeys(result.rows, isOtherHistory ? [state.rows] : [], pacer))
-    if (!conflicts.has(latin1(other.key))) keys.push(other);
+  // Any unexplained difference can mean that this database is the later one.
+  for (const { key } of await findDisputedKeys(result.rows, [state.rows], pacer))
+    keys.push({ key, doubt: isOtherHistory ? 'conflict' : 'other-history' });
   return false;
 }
 

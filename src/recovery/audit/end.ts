@@ -42,8 +42,10 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     const isShown = witnesses.databases.some(
       ({ member, damage }) => member && member === one.member && !damage,
     );
-    if (one.wal.isRestored && !audit.ownWals.has(one) && !isShown)
-      later(`${one.name} may be of a later restore`);
+    if (!one.wal.isRestored || audit.ownWals.has(one)) continue;
+    const reason = `${one.name} may be of a later restore`;
+    if (!isShown) later(reason);
+    else if (audit.ownWals.size === 0) limits.push(reason);
   }
   const tail = findTail(wals, ends, audit);
   if (tail) losses.push(tail);
@@ -241,7 +243,7 @@ function findEndLoss(
 function findTail(
   wals: readonly WalWitness[],
   intact: readonly WalWitness[],
-  { result }: AuditCase,
+  { result, claim }: AuditCase,
 ): Loss | undefined {
   const { index, term = 0 } = result;
   // A majority that lacks an entry counts only if one of them has got as far as the result. Others are old copies.
@@ -274,7 +276,7 @@ function findTail(
     const entries = `${describeEntries(Math.max(index + 1, span.firstIndex), upTo)} with ${plural(count, 'write')}`;
     const isTail =
       span.firstIndex <= index + 1 && countWrites(span.entries({ after: index, upTo: span.commit })) === 0;
-    if (!isTail) return { kind: 'later-writes', message: `the result lacks ${entries}` };
+    if (!isTail || claim.keepsTail) return { kind: 'later-writes', message: `the result lacks ${entries}` };
     loss ??= { kind: 'uncommitted', message: `${entries} may not be committed; --keep-tail applies them` };
   }
   return loss;

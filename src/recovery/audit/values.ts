@@ -12,6 +12,7 @@ import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
@@ -26,7 +27,7 @@ const ZERO_PAGE = new Uint8Array(PAGE_SIZE);
 
 /**
  * Returns the number of such values. Records a loss if they come from a damaged file, and names those that have a page
- * of zeros in them. Other databases have confirmed the records up to `confirmedRevision`.
+ * of zeros or a missing lease. Other databases have confirmed the records up to `confirmedRevision`.
  */
 export async function auditValues(
   audit: AuditCase,
@@ -60,6 +61,8 @@ export async function auditValues(
       if (record.isEmpty || record.isTombstone) return;
       const key = value.subarray(record.keyStart, record.keyEnd);
       if (live.heads({ key, end: undefined })[0]?.modRevision !== record.main) return;
+      if (record.hasLease && !result.rows.get('lease', leaseKey(record.lease)))
+        keys.push({ key: key.slice(), doubt: 'missing-lease', revision: record.main });
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;

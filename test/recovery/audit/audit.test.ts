@@ -1,7 +1,7 @@
 /** Inputs from two histories with the same ids, and inputs that cannot prove that they share one. */
 import assert from 'node:assert/strict';
-import { copyFileSync, cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
@@ -476,7 +476,10 @@ test('does not claim that a deletion is the last one without a WAL', async (t) =
   const { verdict, limits } = await recover([await backupOf(t, member)], { until }, plainContext());
   assert.deepEqual(
     [verdict, limits],
-    ['CONSISTENT', ['the point may be later, because the inputs have no WAL']],
+    [
+      'CONSISTENT',
+      ['the point may be later, because the inputs have no WAL', 'the leases are those of revision 16'],
+    ],
   );
 });
 
@@ -568,59 +571,22 @@ test('says that the keys of the backup are missing if a restored member has lost
   await assertDoubted(/the keys of that backup are missing/, dataDir);
 });
 
-describe('with data in its directory that etcd does not read', () => {
-  /** Returns a directory, and the same member after one more request. */
-  async function directories(t: TestContext, request: Request): Promise<[string, string]> {
-    const member = await branch(t, 'a', 3);
-    member.apply(...puts(100));
-    const dataDir = await member.directory();
-    member.apply(request);
-    return [dataDir, await member.directory()];
-  }
-
-  test('doubts a member beside a database with a later lease', async (t) => {
-    const [dataDir, later] = await directories(t, grant(1n));
-    copyFileSync(databasePath(later), join(dataDir, 'snapshot.db'));
-    await assertDoubted(/snapshot.db reaches entry 116/, dataDir);
-  });
-
-  test('doubts a member beside a later copy that lacks its root page', async (t) => {
-    const [dataDir, later] = await directories(t, put('later'));
-    const bytes = readFileSync(databasePath(later));
-    const { root, pageSize } = readMetas(new MemorySource(bytes)).live;
-    writeFileSync(`${databasePath(dataDir)}.tmp.1`, bytes.fill(0, root * pageSize, (root + 1) * pageSize));
-    await assertDoubted(/db.tmp.1 reaches revision 115/, dataDir);
-  });
-
-  test('doubts a member beside a later raft snapshot that etcd has set aside', async (t) => {
-    const [dataDir] = await directories(t, put('later'));
-    writeFileSync(join(dataDir, 'member', 'snap', '0000000000000002-0000000000000100.snap.broken'), '');
-    await assertDoubted(/the cluster has reached entry 256/, dataDir);
-  });
-
-  test('doubts a member beside a renamed segment with a later write', async (t) => {
-    const [dataDir, later] = await directories(t, put('later'));
-    const [segment] = filesIn(walPath(later)).paths;
-    copyFileSync(segment!, join(walPath(dataDir), `${basename(segment!)}.bak`));
-    await assertDoubted(/1 committed write, which .*wal.bak still holds/, dataDir);
-  });
-
-  test('is COMPLETE beside another member directory only if that is an input too', async (t) => {
-    const [dataDir, later] = await directories(t, put('later'));
-    const old = join(dataDir, 'member.old');
-    cpSync(join(later, 'member'), old, { recursive: true });
-    assert.deepEqual((await plan(dataDir)).limits, [
-      `${old} holds data of etcd, and must be passed on its own`,
-    ]);
-    await assertProven(dataDir, old);
-  });
-});
-
 test('does not dismiss the database of a directory whose WAL is of another branch', async (t) => {
   const [abandoned, current] = [await branch(t, 'a', 9), await branch(t, 'a', 0)];
   current.apply(put('x', 'one'), put('y', 'two'));
   await assertDoubted(
     /db differs in 4 keys/,
     await abandoned.directory({ database: await current.commit() }),
+  );
+});
+
+test('names the keys that only a database with later roles still has', async (t) => {
+  const [member, abandoned] = [await branch(t, 'a', 5), await branch(t, 'a', 5)];
+  member.apply({ authRoleAdd: { name: 'new' } });
+  abandoned.apply(remove('fork', 'forl'), put('later'));
+  const { affected } = await plan(fileOf(t, await member.commit()), await backupOf(t, abandoned));
+  assert.deepEqual(
+    affected.map(({ doubt, count }) => [doubt, count]),
+    [['other-history', 5]],
   );
 });

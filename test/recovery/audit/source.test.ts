@@ -117,6 +117,19 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
       await assertTailIsDoubted(deposed);
     });
 
+    test(`prefers a backup of etcd ${version} with a later write to the tail`, async (t) => {
+      const { deposed, bytes } = await depose(t, version, put('real'));
+      const backup = join(scratch(t), 'backup.db');
+      writeFileSync(backup, bytes);
+      const { base, revision, losses } = await recover(
+        [deposed, backup],
+        { keepsTail: true },
+        plainContext(),
+      );
+      assert.deepEqual([base.path, revision], [backup, 12]);
+      assert.ok(losses.every(({ kind }) => kind !== 'uncommitted'));
+    });
+
     test(`recovers the current member of etcd ${version}`, async (t) => {
       const { deposed, current } = await depose(t, version, put('real'));
       const { losses, revision } = await recover([deposed, current], {}, plainContext());

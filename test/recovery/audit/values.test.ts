@@ -5,8 +5,9 @@ import { test, type TestContext } from 'node:test';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { leaseKey } from '../../../src/store/apply/leases.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
-import { put } from '../../store/apply/state-machine.ts';
+import { grant, put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
@@ -61,4 +62,16 @@ test('does not take a flipped compaction mark for later writes', async (t) => {
   writeFileSync(databasePath(dataDir), bytes);
   const { verdict, losses } = await recover([dataDir], {}, plainContext());
   assert.deepEqual([verdict, losses], ['COMPLETE', []]);
+});
+
+test('names a key whose lease is missing, if nothing confirms the database', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(grant(1n), put('leased', 'v', 1n), ...puts(5));
+  member.backend.delete('lease', leaseKey(1n));
+  const { verdict, affected } = await recover(
+    [await member.directory({ firstIndex: 7 })],
+    {},
+    plainContext(),
+  );
+  assert.deepEqual([verdict, affected[0]!.doubt], ['PARTIAL', 'missing-lease']);
 });

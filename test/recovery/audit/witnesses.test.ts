@@ -1,0 +1,66 @@
+/** Data in a member's directory that etcd does not read. */
+import assert from 'node:assert/strict';
+import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { readMetas } from '../../../src/format/bolt/meta.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { describeLosses, type RecoverReport } from '../../../src/ops/recover-summary.ts';
+import { recover } from '../../../src/ops/recover.ts';
+import { filesIn } from '../../check/directories.ts';
+import { grant, put } from '../../store/apply/state-machine.ts';
+import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { puts } from '../../support/workloads.ts';
+
+const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, plainContext());
+
+async function assertDoubted(pattern: RegExp, dataDir: string): Promise<void> {
+  assert.match(describeLosses(await plan(dataDir)).join(), pattern);
+}
+
+/** Returns a directory, and the same member after one more request. */
+async function directories(t: TestContext, request: Request): Promise<[string, string]> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(100));
+  const dataDir = await member.directory();
+  member.apply(request);
+  return [dataDir, await member.directory()];
+}
+
+test('doubts a member beside a database with a later lease', async (t) => {
+  const [dataDir, later] = await directories(t, grant(1n));
+  copyFileSync(databasePath(later), join(dataDir, 'snapshot.db'));
+  await assertDoubted(/snapshot.db reaches entry 103/, dataDir);
+});
+
+test('doubts a member beside a later copy that lacks its root page', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  const bytes = readFileSync(databasePath(later));
+  const { root, pageSize } = readMetas(new MemorySource(bytes)).live;
+  writeFileSync(`${databasePath(dataDir)}.tmp.1`, bytes.fill(0, root * pageSize, (root + 1) * pageSize));
+  await assertDoubted(/db.tmp.1 reaches revision 102/, dataDir);
+});
+
+test('doubts a member beside a later raft snapshot that etcd has set aside', async (t) => {
+  const [dataDir] = await directories(t, put('later'));
+  writeFileSync(join(dataDir, 'member', 'snap', '0000000000000002-0000000000000100.snap.broken'), '');
+  await assertDoubted(/the cluster has reached entry 256/, dataDir);
+});
+
+test('doubts a member beside a renamed segment with a later write', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  const [segment] = filesIn(walPath(later)).paths;
+  copyFileSync(segment!, join(walPath(dataDir), `${basename(segment!)}.bak`));
+  await assertDoubted(/1 committed write, which .*wal.bak still holds/, dataDir);
+});
+
+test('is COMPLETE beside another member directory only if that is an input too', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  const old = join(dataDir, 'member.old');
+  cpSync(join(later, 'member'), old, { recursive: true });
+  assert.deepEqual((await plan(dataDir)).limits, [
+    `${old} holds data of etcd, and must be passed on its own`,
+  ]);
+  assert.equal((await plan(dataDir, old)).verdict, 'COMPLETE');
+});
