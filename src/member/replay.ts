@@ -31,6 +31,7 @@ const READ_ONLY_REQUESTS: readonly Outcome['what'][] = [
 const DISPUTED_EFFECTS: Partial<Record<Outcome['what'], string>> = {
   authRoleGrantPermission: 'the role has several permissions for that key, in an unknown order',
   authUserChangePassword: 'only etcd 3.4 accepts the empty password at a login',
+  txn: 'etcd may deny access to a range that ends before it begins',
 };
 
 const REAPPLIED = 'etcd 3.4 may have applied it again at a restart, with later leases or alarms';

@@ -15,7 +15,7 @@ import { type WalEntry } from '../../member/effective-wal.ts';
 import { Alarms } from '../../store/apply/alarms.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
-import { checkPermission } from '../../store/apply/permissions.ts';
+import { checkPermission, hasUncertainPermission } from '../../store/apply/permissions.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
 import { asCheckedByEarlyReleases, withoutReads } from '../../store/apply/replay-rules.ts';
 import { ROOT, Users } from '../../store/apply/users.ts';
@@ -114,6 +114,7 @@ export async function checkLastWrite(
       header?.username === ROOT &&
       header.authRevision >= Math.min(known.authRevisionMax, schema.authRevision ?? 0);
     const mayBeRefused =
+      hasUncertainPermission(request!) ||
       mayHaveSeenOldUser(subject, { header, index }) ||
       (index < last.alarm && !known.hasNoAlarm) ||
       (index < last.auth && !known.isAuthOff && !isCurrentRoot);

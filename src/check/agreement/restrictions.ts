@@ -3,7 +3,7 @@ import { requestName } from '../../format/proto/request.ts';
 import type { InternalRaftRequest, RequestHeader } from '../../format/proto/rpcpb.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { RejectedEntry } from '../../member/replay.ts';
-import { checkPermission } from '../../store/apply/permissions.ts';
+import { checkPermission, hasUncertainPermission } from '../../store/apply/permissions.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { ROOT, Users } from '../../store/apply/users.ts';
@@ -27,6 +27,7 @@ export function restrictionsOf(subject: Subject): AccessOf {
   let users: Users | undefined;
   return (request, index) => {
     if (schema.alarms.length > 0 || index <= cluster.lastAlarmChange) return 'unknown';
+    if (hasUncertainPermission(request)) return 'unknown';
     if (mayHaveSeenOldUser(subject, { header: request.header, index })) return 'unknown';
     if (index <= cluster.lastAccessChange) {
       const { username, authRevision = 0 } = request.header ?? {};

@@ -15,7 +15,7 @@ import { Alarms, noSpace } from './alarms.ts';
 import { Cluster } from './cluster.ts';
 import { type Effects, effectsOn } from './effects.ts';
 import { Leases } from './leases.ts';
-import { checkPermission } from './permissions.ts';
+import { checkPermission, hasUncertainPermission } from './permissions.ts';
 import { costOf } from './quota.ts';
 import { isRejection } from './rejected.ts';
 import {
@@ -143,7 +143,9 @@ export class Applier {
     const name = nameOf(found.request, where);
     const { request } = found;
     const { authRoleGrantPermission: grant } = request;
-    const isUncertain = grant !== undefined && this.users.isGrantUncertain(grant);
+    const isUncertain = grant
+      ? this.users.isGrantUncertain(grant)
+      : rules !== LIVE_RULES && hasUncertainPermission(request);
     const outcome = this.#requested(name, request, rules);
     const isDisputed = outcome.rejection
       ? this.#mayHavePassed(name, request, rules)

@@ -1,5 +1,5 @@
 /**
- * Sets of keys as unions of intervals, for permission checks. Intervals that end before they begin behave as in etcd.
+ * Sets of keys as unions of intervals, for permission checks. etcd may deny an interval that ends before it begins.
  * Source: etcd v3.6 pkg/adt/interval_tree.go.
  */
 import { ascending, latin1 } from '../../bytes/memory/order.ts';

@@ -66,6 +66,22 @@ export function checkPermission(
   else if (authRoleGet) principal.checkRoleGet(authRoleGet.role);
 }
 
+/**
+ * Returns whether etcd may have denied a request that `checkPermission` allows. For a range that ends before it begins, the
+ * answer depends on the shape of etcd's interval tree. Such a range is empty, but its transaction can write other keys.
+ */
+export function hasUncertainPermission({ header, txn }: InternalRaftRequest): boolean {
+  return txn !== undefined && !['', ROOT].includes(header?.username ?? '') && hasInvertedRange(txn);
+}
+
+function hasInvertedRange({ compare, success, failure }: TxnRequest): boolean {
+  const ops = [...success, ...failure];
+  const ranges = [...compare, ...ops.flatMap((op) => op.requestRange ?? op.requestDeleteRange ?? [])];
+  const intervals = ranges.map(({ key, rangeEnd }) => intervalOf(key, rangeEnd));
+  if (intervals.some(({ begin, end }) => end !== '' && end < begin)) return true;
+  return ops.some(({ requestTxn }) => requestTxn && hasInvertedRange(requestTxn));
+}
+
 /** The user of a request while authentication is enabled. Each check throws a rejection if access is denied. */
 export class Principal {
   readonly #users: Users;

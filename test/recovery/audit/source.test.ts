@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { PERMISSION_TYPE } from '../../../src/format/proto/authpb.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
@@ -186,4 +187,26 @@ test('does not dismiss a damaged backup whose keys the complete WAL has never wr
   writeFileSync(backup, bytes.fill(0, bytes.length - 8));
   const { losses } = await recover([await own.directory(), backup], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /backup.db are of another history/);
+});
+
+test('doubts a transaction of a user with a range that ends before it begins', async (t) => {
+  const member = await SimulatedMember.start(t);
+  for (const name of ['root', 'guest'])
+    member.apply(
+      { authUserAdd: { name, options: { noPassword: true } } },
+      { authRoleAdd: { name } },
+      { authUserGrantRole: { user: name, role: name } },
+    );
+  const perm = { key: text('a'), rangeEnd: text('z'), permType: PERMISSION_TYPE.readWrite };
+  member.apply({ authRoleGrantPermission: { name: 'guest', perm } }, { authEnable: {} });
+  member.misapply({
+    header: { id: 1n, username: 'guest', authRevision: member.applier.users.revision },
+    txn: {
+      success: [{ requestPut: put('k').put }, { requestRange: { key: text('e'), rangeEnd: text('b') } }],
+    },
+  });
+  const dataDir = await member.directory();
+  assert.deepEqual((await recover([dataDir], {}, plainContext())).losses, []);
+  const { losses } = await recover([walPath(dataDir)], {}, plainContext());
+  assert.match(losses[0]!.message, /a range that ends before it begins/);
 });
