@@ -189,11 +189,15 @@ async function isUsable(
   return (await findDisagreement(database, tree, readable)) === undefined;
 }
 
-/** Compares a tree with its own WAL. If there is none, or it has a gap, one that holds its last entry is used too. */
+/**
+ * Compares a tree with its own WAL. If there is none, or it has a gap, one that holds its last entry is used too. A tree that
+ * is disputed by another database is compared with all such WALs.
+ */
 async function findWalContradiction(
   database: InputDatabase,
   tree: StateTree,
   { wals, pacer }: ReadableInputs,
+  { isDisputed = false } = {},
 ): Promise<CorruptError | undefined> {
   // A partial recovery lacks writes of the WAL, and its origin record says so.
   if (database.origin?.isLossy && !database.member) return undefined;
@@ -205,9 +209,13 @@ async function findWalContradiction(
   };
   const index = schema.consistentIndex ?? 0;
   const own = database.member?.wal;
-  const other = wals.find((one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex);
+  const others = wals.filter(
+    (one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex,
+  );
+  const isOwnEnough = own !== undefined && own.wal.spans().length <= 1;
+  const usual = isOwnEnough ? [] : others.slice(0, 1);
   const findings: Finding[] = [];
-  for (const witness of own && own.wal.spans().length <= 1 ? [own] : [own, other]) {
+  for (const witness of [own, ...(isDisputed ? others : usual)]) {
     const wal = witness?.wal.around(index);
     if (!wal?.spans().slice(-1).every(isCertainSpan)) continue;
     const subject = { file: database.name, rows: new BoltView(source), schema, wal, pacer };
@@ -253,10 +261,26 @@ async function findDisagreement(
       (isChecksummed && other.digest === 'good' && readable.wals.length === 0) ||
       differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
     if (isFork) throw differentHistories(database.name, other.name);
-    other.damage = await findWalContradiction(other, other.live!, readable);
-    if (!isChecksummed && !other.damage) return differsFrom(other);
+    other.damage = await findWalContradiction(other, other.live!, readable, { isDisputed: true });
+    if (isChecksummed || other.damage) continue;
+    if (!(await outvotes(tree, other, others, pacer))) return differsFrom(other);
+    other.damage = differsFrom(database);
   }
   return undefined;
+}
+
+/** Returns whether a third database agrees with the tree against a rival that no SHA-256 confirms. */
+async function outvotes(
+  tree: StateTree,
+  rival: InputDatabase,
+  databases: readonly InputDatabase[],
+  pacer: Pacer,
+): Promise<boolean> {
+  const differ = async (a: StateTree, b: StateTree): Promise<boolean> =>
+    (await compareRecords(new BoltView(a.source), new BoltView(b.source), pacer)).different > 0;
+  for (const { live } of rival.digest === 'good' ? [] : databases.filter((one) => one !== rival))
+    if ((await differ(live!, rival.live!)) && !(await differ(live!, tree))) return true;
+  return false;
 }
 
 function differsFrom({ name }: InputDatabase): CorruptError {

@@ -9,6 +9,7 @@ import { leaseKey } from '../../../src/store/apply/leases.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
@@ -74,4 +75,21 @@ test('names a key whose lease is missing, if nothing confirms the database', asy
     plainContext(),
   );
   assert.deepEqual([verdict, affected[0]!.doubt], ['PARTIAL', 'missing-lease']);
+});
+
+test('takes a value that two databases hold against a third, and names the key', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('k', 'original'), ...puts(5));
+  const inputs: string[] = [];
+  for (const value of ['originam', 'original', 'original']) {
+    member.apply(put('later', `${inputs.length}`));
+    inputs.push(join(scratch(t), 'db'));
+    writeFileSync(
+      inputs.at(-1)!,
+      (await member.commit()).toString('latin1').replaceAll('original', value),
+      'latin1',
+    );
+  }
+  const { base, affected } = await recover(inputs, {}, plainContext());
+  assert.deepEqual([base.kind, base.path, affected[0]!.doubt], ['database', inputs[2], 'conflict']);
 });
