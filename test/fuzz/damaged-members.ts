@@ -98,6 +98,10 @@ const MEMBER_DAMAGE: Record<string, (member: SimulatedMember) => void> = {
   'a changed value': (member) => member.misapply(put('a', 'right'), put('a', 'wrong')),
   'a lost write': (member) => member.misapply(put('a')),
   'a stray write': (member) => member.misapply(grant(8n), put('stray')),
+  'a lost record below the compaction'(member) {
+    member.apply(compact(5));
+    member.backend.delete('key', encodeRevision(2, 0));
+  },
   'a lost lease': (member) => member.misapply(grant(8n)),
   'an old consistent index': row('meta', 'consistent_index', encodeIndex(8)),
   'an entry of a newer version': (member) => void member.append(Uint8Array.of(0xa2, 0x01, 0x00)),

@@ -110,7 +110,7 @@ test('applies a restored WAL to its backup from the first entry, although it has
 
 // After one commit, the older meta page fits the WAL. After two, the records are salvaged.
 for (const commitCount of [1, 2])
-  test(`names the keys of an old database beside a restored WAL (commits: ${commitCount})`, async (t) => {
+  test(`keeps or names the keys of an old database beside a restored WAL (commits: ${commitCount})`, async (t) => {
     const { backup, dataDir } = await restored(t, commitCount);
     writeFileSync(databasePath(dataDir), readFileSync(backup).subarray(0, -SHA256_SIZE));
     const lost = join(scratch(t), 'lost.jsonl');
@@ -119,7 +119,7 @@ for (const commitCount of [1, 2])
     const kept = liveAt(versionsIn(readFileSync(output)));
     const dropped = [...liveAt(versionsIn(readFileSync(backup))).keys()].filter((key) => !kept.has(key));
     const named = new Set(readLost(lost).map(({ key }) => key));
-    assert.ok(dropped.length > 1);
+    assert.equal(dropped.length, commitCount === 1 ? 8 : 0);
     assert.deepEqual(
       dropped.filter((key) => !named.has(key)),
       [],

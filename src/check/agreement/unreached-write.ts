@@ -1,5 +1,5 @@
 /**
- * Searches the free pages for the writes that follow the newest revision. Such an entry has usually failed. But a stale
+ * Searches the free pages for the writes that follow the newest revision. These entries have usually failed. But a stale
  * page can lose a write together with the key that its guard compares, and only the record then shows that it succeeded.
  */
 import { ELEMENT_SIZE, HEADER_SIZE } from '../../format/bolt/layout.ts';

@@ -104,12 +104,13 @@ export function withStaleMark(
   return lacksWrites ? { ...live, isOpenEnded: true } : live;
 }
 
-/** Returns whether bucket `key` looks like a whole tree: it is inline or has several leaves, and reaches its compaction. */
+/** Returns whether bucket `key` looks like a whole tree: it is inline, or it has several leaves and reaches its compaction. */
 function hasOwnRoot({ source, compactRevision }: StateTree): boolean {
   const bolt = new BoltFile(source, { report: () => {} });
   const bucket = bolt.bucket('key')!;
+  if (bucket.inline) return true;
   const leaves = bolt.leaves(bucket, {});
-  const hasLeaves = bucket.root === 0 || (leaves.next() !== undefined && leaves.next() !== undefined);
+  const hasLeaves = leaves.next() !== undefined && leaves.next() !== undefined;
   return hasLeaves && lastRecordOf(source).revision >= compactRevision;
 }
 

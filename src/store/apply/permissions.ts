@@ -68,7 +68,7 @@ export function checkPermission(
 
 /**
  * Returns whether etcd may have denied a request that `checkPermission` allows. For a range that ends before it begins, the
- * answer depends on the shape of etcd's interval tree. Such a range is empty, but its transaction can write other keys.
+ * answer depends on the shape of etcd's interval tree. The range is empty, but its transaction can write other keys.
  */
 export function hasUncertainPermission({ header, txn }: InternalRaftRequest): boolean {
   return txn !== undefined && !['', ROOT].includes(header?.username ?? '') && hasInvertedRange(txn);

@@ -96,18 +96,19 @@ describe('for a lost last write, before an alarm was cleared', () => {
     { isInFreePage }: { isInFreePage: boolean },
   ): Promise<SimulatedMember> {
     const started = await SimulatedMember.start(t);
-    started.apply(...puts(40), remove('k0'), put('lost'));
+    started.apply(...puts(40), remove('k0'), put('lost'), put('also lost'));
+    started.backend.delete('key', encodeRevision(started.revision - 1, 0));
     if (isInFreePage) await started.commit();
     started.backend.delete('key', encodeRevision(started.revision, 0));
     started.apply(alarm(ALARM_ACTION.activate), alarm(ALARM_ACTION.deactivate));
     return started;
   }
 
-  test('is PARTIAL if a free page has its revision', async (t) => {
+  test('is PARTIAL if a free page has a later revision', async (t) => {
     const directory = await (await member(t, { isInFreePage: true })).directory({ firstIndex: 5 });
     const { verdict, losses } = await plan(directory);
     assert.equal(verdict, 'PARTIAL');
-    assert.match(losses.map(({ message }) => message).join(), /its free pages reach revision 43/);
+    assert.match(losses.map(({ message }) => message).join(), /its free pages reach revision 44/);
   });
 
   test('is CONSISTENT if nothing shows that it succeeded', async (t) => {

@@ -11,7 +11,7 @@ type Change = [type: number, id: bigint, over?: Partial<MemberChange>];
 function change(state: StateMachine, [type, id, over = {}]: Change): string | undefined {
   const blank = {
     id,
-    peerUrls: [`http://${id}`],
+    peerUrls: [`http://${id}:1`],
     isLearner: false,
     name: '',
     clientUrls: [],
@@ -40,9 +40,9 @@ function cluster(): StateMachine {
 test('adds and removes members, and sorts confState by id', () => {
   const state = cluster();
   assert.deepEqual(state.rows('members'), [
-    ['1', '{"id":1,"peerURLs":["http://1"]}'],
-    ['10', '{"id":16,"peerURLs":["http://16"]}'],
-    ['2', '{"id":2,"peerURLs":["http://2"],"isLearner":true}'],
+    ['1', '{"id":1,"peerURLs":["http://1:1"]}'],
+    ['10', '{"id":16,"peerURLs":["http://16:1"]}'],
+    ['2', '{"id":2,"peerURLs":["http://2:1"],"isLearner":true}'],
   ]);
   assert.deepEqual(state.rows('members_removed'), [['3', 'removed']]);
   assert.equal(state.row('meta', 'confState'), '{"voters":[1,16],"learners":[2],"auto_leave":false}');
@@ -53,11 +53,11 @@ test('an update changes only the peer URLs, and a promotion only the learner fla
   state.accept({
     clusterMemberAttrSet: { memberId: 2n, memberAttributes: { name: 'n', clientUrls: ['c'] } },
   });
-  assert.equal(change(state, [updateNode, 2n, { peerUrls: ['p'] }]), undefined);
+  assert.equal(change(state, [updateNode, 2n, { peerUrls: ['http://p:1'] }]), undefined);
   const rest = '"name":"n","clientURLs":["c"]}';
-  assert.equal(state.row('members', '2'), `{"id":2,"peerURLs":["p"],"isLearner":true,${rest}`);
+  assert.equal(state.row('members', '2'), `{"id":2,"peerURLs":["http://p:1"],"isLearner":true,${rest}`);
   assert.equal(change(state, [addNode, 2n, { isPromote: true, peerUrls: ['other'] }]), undefined);
-  assert.equal(state.row('members', '2'), `{"id":2,"peerURLs":["p"],${rest}`);
+  assert.equal(state.row('members', '2'), `{"id":2,"peerURLs":["http://p:1"],${rest}`);
   assert.equal(state.row('meta', 'confState'), '{"voters":[1,2,16],"auto_leave":false}');
 });
 
@@ -65,8 +65,8 @@ const refused: Array<[Change, string]> = [
   [[addNode, 3n], 'ID removed'],
   [[removeNode, 3n], 'ID removed'],
   [[addNode, 1n, { peerUrls: ['new'] }], 'ID exists'],
-  [[addNode, 4n, { peerUrls: ['new', 'http://1'] }], 'peerURL exists'],
-  [[updateNode, 1n, { peerUrls: ['http://2'] }], 'peerURL exists'],
+  [[addNode, 4n, { peerUrls: ['new', 'http://1:1'] }], 'peerURL exists'],
+  [[updateNode, 1n, { peerUrls: ['http://2:1'] }], 'peerURL exists'],
   [[updateNode, 4n], 'ID not found'],
   [[removeNode, 4n], 'ID not found'],
   [[addNode, 4n, { isPromote: true }], 'ID not found'],
@@ -114,7 +114,7 @@ test('applies only the v2 requests for version and member attributes', () => {
   assert.equal(ask('PUT', '/0/members/10/attributes', '{"name":"x","clientURLs":["u"]}'), undefined);
   assert.equal(
     state.row('members', '10'),
-    '{"id":16,"peerURLs":["http://16"],"name":"x","clientURLs":["u"]}',
+    '{"id":16,"peerURLs":["http://16:1"],"name":"x","clientURLs":["u"]}',
   );
   assert.match(ask('DELETE', '/0/version', '') ?? '', /v2 API/);
   assert.match(ask('PUT', '/1/key', 'v') ?? '', /v2 API/);
