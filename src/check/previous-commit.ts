@@ -15,6 +15,7 @@ import type { Page } from '../format/bolt/page.ts';
 import { CLAIM, type ReachablePages } from '../format/bolt/reachable-pages.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
+import { findRecreatedKeys } from '../store/mvcc/compaction.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { newestRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
@@ -39,6 +40,7 @@ export async function compareWithPreviousCommit(
     if (revision < 0 || revision > newestRevision(new BoltFile(source))) return undefined;
     const older = new BoltFile(source);
     const keys = await findRemovedKeys({ older, live }, pacer);
+    for (const key of findRecreatedKeys(new BoltView(source), revision)) keys.delete(key);
     if (keys.size === 0) return undefined;
     const before = await modRevisionsAt(revision, keys, older, pacer);
     const after = await modRevisionsAt(revision, keys, live, pacer);

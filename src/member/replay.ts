@@ -10,6 +10,7 @@ import { Applier, type ApplierOptions, type Outcome } from '../store/apply/appli
 import { RestrictedError, type Restriction } from '../store/apply/rejected.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
+import { findRecreatedKeys } from '../store/mvcc/compaction.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import { knownVersion, TRAITS, type Version } from '../store/versions.ts';
@@ -34,6 +35,7 @@ const DISPUTED_EFFECTS: Partial<Record<Outcome['what'], string>> = {
   txn: 'etcd may deny access to a range that ends before it begins',
 };
 
+const DROPPED_PUT = 'this compaction can lose a key that its revision deletes and then puts';
 const REAPPLIED = 'etcd 3.4 may have applied it again at a restart, with later leases or alarms';
 
 /** A request that was rejected and had no effect. Every member rejects it in the same way. */
@@ -138,6 +140,8 @@ export async function replayEntries(
         disputed.push({ ...repeated, reason: REAPPLIED });
         reapplication = undefined;
       }
+      if (compaction && findRecreatedKeys(backend, compaction.revision).length > 0)
+        disputed.push({ index, what, reason: DROPPED_PUT });
       if (!keepsHistory) compaction?.finish();
       counts.set(what, (counts.get(what) ?? 0) + 1);
       if (rejection && !READ_ONLY_REQUESTS.includes(what))

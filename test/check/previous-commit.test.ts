@@ -7,10 +7,11 @@ import { verify } from '../../src/check/verify.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { recover } from '../../src/ops/recover.ts';
+import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
-import { grant } from '../store/apply/state-machine.ts';
+import { grant, put, remove } from '../store/apply/state-machine.ts';
 import { scratch } from '../support/scratch.ts';
-import { SimulatedMember, UNSYNCED_DISK } from '../support/simulated-member.ts';
+import { SimulatedMember, UNSYNCED_DISK, walPath } from '../support/simulated-member.ts';
 import { compact, puts, swap } from '../support/workloads.ts';
 
 const PAGE_SIZE = 4096;
@@ -70,4 +71,20 @@ test('accepts a member that was killed before it wrote the meta page of a commit
     assert.deepEqual([verdict, warnings], ['COMPLETE', []]);
   }
   assert.ok(reusedRootCount > 0);
+});
+
+test("accepts a put that etcd's compaction has dropped, but reports it in a recovery", async (t) => {
+  const member = await SimulatedMember.start(t);
+  const success = [{ requestDeleteRange: remove('k', '\0').deleteRange }, { requestPut: put('k').put }];
+  member.apply(put('k'), { txn: { success } });
+  await member.commit();
+  const tombstone = Uint8Array.from(member.backend.get('key', encodeRevision(3, 0, true))!);
+  member.apply(compact(3));
+  member.backend.put('key', encodeRevision(3, 0, true), tombstone);
+  member.backend.delete('key', encodeRevision(3, 1));
+  const dataDir = await member.directory();
+  assert.equal((await verify(dataDir)).damageCount, 0);
+  assert.match((await recover([dataDir], {}, plainContext())).losses[0]!.message, /lost a put of entry 4/);
+  const { losses } = await recover([walPath(dataDir)], {}, plainContext());
+  assert.match(losses[0]!.message, /this compaction can lose a key/);
 });

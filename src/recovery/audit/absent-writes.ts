@@ -2,14 +2,19 @@
  * Checks the writes of the WAL that the source does not show. Each has failed, or a stale page has lost it.
  * `verify` reports only those that cannot have failed.
  */
-import { fromLatin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
+import { flatten, isInRange } from '../../check/agreement/writes.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { scanLastPosition } from '../../state/last-position.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
+import type { ScanRange } from '../../store/backend/backend.ts';
+import { encodeRevision } from '../../store/mvcc/record.ts';
+import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
+import { scanOf } from '../../store/mvcc/store.ts';
 import type { AuditCase } from './case.ts';
 import type { ProvenSource } from './source.ts';
 import { isCopy } from './witnesses.ts';
@@ -76,4 +81,37 @@ async function findNeeded(
     if (unexplainedCount > 0 && unexplainedCount <= absentIndexes.size) needed.push(absent);
   }
   return needed.flat();
+}
+
+/** Records a loss for the keys that etcd's own compaction has dropped; see `findRecreatedKeys`. */
+export async function auditDroppedPuts(
+  { result, ownWals, losses, keys, pacer }: AuditCase,
+  { compactRevision, index }: ProvenSource,
+): Promise<void> {
+  if (compactRevision <= 0) return;
+  const deleted = new Set<string>();
+  const visit: TakeRecord = ({ main, isTombstone, keyStart, keyEnd }, { value }) => {
+    const key = latin1(value, keyStart, keyEnd);
+    if (isTombstone && main === compactRevision) deleted.add(key);
+    else deleted.delete(key);
+    return main === compactRevision || deleted.size > 0;
+  };
+  await eachRecord(result.rows, { pacer }, visit, { from: encodeRevision(compactRevision, 0) });
+  const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
+  for (const entry of wal?.entries({ after: 0, upTo: index }, 'backward') ?? []) {
+    if (deleted.size === 0) return;
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const op = writeIn(entry);
+    const ranges: ScanRange[] = [];
+    for (const { requestDeleteRange: deletion, requestPut: put } of op ? flatten(op) : []) {
+      // etcd refuses the overlap with any other deletion.
+      if (deletion && scanOf(deletion).to === undefined) ranges.push(scanOf(deletion));
+      else if (deletion) deleted.delete(latin1(deletion.key));
+      if (!put || !deleted.delete(latin1(put.key)) || !ranges.some((range) => isInRange(put.key, range)))
+        continue;
+      keys.push({ key: Uint8Array.from(put.key), doubt: 'not-applied', index: entry.index });
+      const message = `etcd has probably lost a put of entry ${entry.index} in its compaction at ${compactRevision}`;
+      losses.push({ kind: 'compacted-keys', message });
+    }
+  }
 }

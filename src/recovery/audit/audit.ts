@@ -14,7 +14,7 @@ import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { requestIn } from '../../state/shared-history.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { auditAbsentWrites } from './absent-writes.ts';
+import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEarlyLeases } from './early-rows.ts';
@@ -102,6 +102,7 @@ async function auditClaim(
     await auditSecondSource(audit, source);
   }
   if (source) await auditAbsentWrites(audit, source);
+  if (source) await auditDroppedPuts(audit, source);
   const doubt = audit.doubt ?? source?.witness?.origin?.doubt;
   if (doubt !== undefined) audit.limits.push(doubt);
   if (source && confirmedRevision < source.revision) auditAlarms(audit, source);

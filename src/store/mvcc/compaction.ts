@@ -2,10 +2,13 @@
  * A running compaction. It deletes records in steps, between which reads and writes can run. An interrupted compaction
  * restarts when the store is opened. Source: etcd v3.6 server/storage/mvcc/kvstore_compaction.go.
  */
-import type { Backend } from '../backend/backend.ts';
+import { latin1 } from '../../bytes/memory/order.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import type { Backend, BackendView } from '../backend/backend.ts';
 import { DroppedRevisions } from './dropped-revisions.ts';
 import { CHUNK_SHIFT, type KeyIndex } from './key-index.ts';
 import { encodeMark, FINISHED_KEY } from './marks.ts';
+import { encodeRevision, TOMBSTONE_SIZE } from './record.ts';
 
 /** Records deleted per step; etcd's batch size. */
 const RECORDS_A_STEP = 1000;
@@ -70,4 +73,22 @@ export class Compaction {
       this.#backend.delete('key', this.#dropped.take());
     this.#isDeleting = this.#dropped.count > 0;
   }
+}
+
+/**
+ * Returns the `latin1` keys that a revision deletes and then puts. A compaction by etcd at that revision keeps the tombstone
+ * and drops the put, so the key is gone after the next restart. Source: etcd v3.7 server/storage/mvcc/key_index.go.
+ */
+export function findRecreatedKeys(rows: BackendView, revision: number): string[] {
+  const deleted = new Set<string>();
+  const recreated: string[] = [];
+  for (const row of rows.scan('key', {
+    from: encodeRevision(revision, 0),
+    to: encodeRevision(revision + 1, 0),
+  })) {
+    const key = latin1(keyValue.decode(row.value).key);
+    if (row.key.length === TOMBSTONE_SIZE) deleted.add(key);
+    else if (deleted.has(key)) recreated.push(key);
+  }
+  return recreated;
 }
