@@ -397,10 +397,10 @@ async function fromSalvage(
     revisionMax: goal.revision,
   });
   if (!salvaged) return undefined;
-  const { index, revision, keys } = salvaged;
+  const { index } = salvaged;
   const point = index === undefined ? undefined : { index, term: salvaged.term ?? wal.termAt(index) };
   const base: RecoveryBase = { ...salvaged, kind: 'salvaged records', path: databases[0]!.name, point };
-  const attempt = await replayTo(base, job, { keys, revision });
+  const attempt = await replayTo(base, job, salvaged);
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
 }
 

@@ -16,6 +16,8 @@ import { TRAITS, type Version } from '../store/versions.ts';
 import type { RecoveryBase } from './bases.ts';
 import type { AppliedPoint, MergedWal } from './inputs/merged-wal.ts';
 import type { Loss } from '../state/losses.ts';
+import { withLostGuards } from './salvage/lost-writes.ts';
+import type { Repaired } from './salvage/repair-history.ts';
 import { replaceLostLeases } from './salvage/small-buckets.ts';
 
 /** The last revision and the last entry to include. `Infinity` means no limit. */
@@ -62,7 +64,7 @@ export function isPastGoal(
 export async function replayTo(
   base: RecoveryBase,
   job: ReplayJob,
-  indexed?: IndexedRecords,
+  salvaged?: IndexedRecords & Repaired,
 ): Promise<Replayed | undefined> {
   if (isPastGoal(base, job.goal)) return await rollBack(base, job);
   const { wal, goal, version, targetVersion, keepsTail, keepsHistory, pacer } = job;
@@ -75,7 +77,7 @@ export async function replayTo(
       voters: () => voterIdsOf(cluster.members()),
       keepsTail,
     })) {
-      yield entry;
+      yield salvaged ? withLostGuards(entry, salvaged) : entry;
       point = { index: entry.index, term: entry.term };
       revision = keys.revision;
       if (isAtGoal()) return;
@@ -86,7 +88,7 @@ export async function replayTo(
   const options = {
     version: targetVersion,
     hasTerm: TRAITS[version].storesTerm,
-    indexed,
+    indexed: salvaged,
     keepsHistory,
     // Only the entries after a member's own database may never have been applied by a running member.
     keepsTxnReads: base.kind !== 'database',

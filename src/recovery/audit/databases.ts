@@ -290,11 +290,15 @@ function placeDatabase(
   const isOwn = isTied && !isOtherCluster;
   if (isOtherHistory && !isOwn) {
     // Only the comparison with a proven result can confirm an ancestor, and a salvage may have taken its records.
-    const isAncestor = isProven && revision <= result.revision && mayDescend(audit, database);
+    const mayBeAncestor = revision <= result.revision && mayDescend(audit, database);
+    const isAncestor = isProven && mayBeAncestor;
     if (isTied && isProven)
       return { kind: 'entries', message: `the WAL of ${name} continues another history` };
     if (isAncestor || (claim.until && !isOtherCluster && revision > result.revision)) return undefined;
-    return { kind: 'history', message: `${name} is of another history, and may hold later writes` };
+    const message = mayBeAncestor
+      ? `${name} is probably from before a restore, but only an undamaged database can confirm that`
+      : `${name} is of another history, and may hold later writes`;
+    return { kind: 'history', message };
   }
   // An undamaged file at the same revision is compared instead.
   const isLater =

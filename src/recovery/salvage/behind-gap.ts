@@ -7,6 +7,7 @@
  * one, and passes. A guard that names less is from a client that had missed a write, and fails.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countWrites, flatten, writeOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
@@ -23,10 +24,13 @@ import { schemaOfView } from '../../member/schema-reader.ts';
 import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
+import type { Backend } from '../../store/backend/backend.ts';
+import type { Overlay } from '../../store/backend/overlay.ts';
+import type { Change } from '../../store/mvcc/key-change.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import { TRAITS } from '../../store/versions.ts';
-import type { Replayed, ReplayJob } from '../replay-to.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
+import type { AppliedPoint, MergedWal } from '../inputs/merged-wal.ts';
 import { REPLACED_LEASE_TTL, liftLaterRestrictions } from './small-buckets.ts';
 
 const BUMPED_REVISION_MAX = 2 ** 52;
@@ -43,10 +47,11 @@ export interface BehindGap extends EntryRange {
  * and changes nothing, if no committed write follows entry `after`.
  */
 export async function replayBehindGap(
-  { rows, point }: Pick<Replayed, 'rows' | 'point'>,
+  { rows, point }: { rows: Overlay; point: AppliedPoint | undefined },
   after: number,
-  { wal, version, targetVersion, keepsTail, pacer }: ReplayJob,
+  job: LenientJob & { keepsTail: boolean },
 ): Promise<BehindGap | undefined> {
+  const { wal, keepsTail } = job;
   const { members } = schemaOfView(rows, 'the result', () => {});
   // An empty or stale database does not show the voters. The result is partial anyway, so it takes all entries.
   const upTo = wal.lastCommitted({
@@ -62,15 +67,53 @@ export async function replayBehindGap(
     }
   }
   if (countWrites(entries()) === 0) return undefined;
+  if (after !== point?.index) liftLaterRestrictions(rows, entries());
+  const { keys, missing, last } = await applyLeniently(rows, entries(), { after }, job);
+  const revision = keys.revision + countRevisions(missing) + (wal.lastIndex - last) + 1;
+  keys.revision = revision;
+  keys.compact(revision).finish();
+  // As after `--bump-revision`, an empty record holds the revision.
+  rows.put('key', encodeRevision(revision, 0), new Uint8Array());
+  return { after, upTo, missing, revision };
+}
+
+export interface LenientJob {
+  wal: MergedWal;
+  /** The etcd version of the data, and the version whose rules apply the WAL. */
+  version: Version;
+  targetVersion: Version;
+  pacer: Pacer;
+}
+
+interface LenientStart {
+  /** The last entry that the rows reflect. */
+  after: number;
+  /** Whether a later compaction has removed records from the rows, so that a guard can name one that they lack. */
+  isCompacted?: boolean;
+  onChange?: (change: Change, index: number) => void;
+}
+
+/** Applies entries to a state that may lack writes. Returns the index of the last one, and those that were absent. */
+export async function applyLeniently(
+  rows: Backend,
+  entries: Iterable<WalEntry>,
+  start: LenientStart,
+  { version, targetVersion, pacer }: LenientJob,
+): Promise<{ keys: MvccStore; missing: RevisionRange[]; last: number }> {
   const keys = await MvccStore.open(rows, pacer);
   keys.pending?.finish();
-  if (after !== point?.index) liftLaterRestrictions(rows, entries());
   const applier = new Applier(rows, keys, { hasTerm: TRAITS[version].storesTerm });
   const rules = { ...REPLAY_RULES[targetVersion], dropsTxnReads: true };
-  const guards = new Guards(keys, after);
+  const guards = new Guards(keys, start);
   const missing: RevisionRange[] = [];
-  let last = after;
-  for (const entry of entries()) {
+  let last = start.after;
+  keys.onRevision = (revision, changes) => {
+    for (const change of changes) {
+      if (change.isDelete) guards.deletions.set(change.key, revision);
+      start.onChange?.(change, last);
+    }
+  };
+  for (const entry of entries) {
     appendRange(missing, last + 1, entry.index - 1);
     last = entry.index;
     try {
@@ -81,12 +124,7 @@ export async function replayBehindGap(
     }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
-  const revision = keys.revision + countRevisions(missing) + (wal.lastIndex - last) + 1;
-  keys.revision = revision;
-  keys.compact(revision).finish();
-  // As after `--bump-revision`, an empty record holds the revision.
-  rows.put('key', encodeRevision(revision, 0), new Uint8Array());
-  return { after, upTo, missing, revision };
+  return { keys, missing, last };
 }
 
 /** Returns the entry in a form that does not depend on the effects of lost entries. */
@@ -127,28 +165,28 @@ function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): Wa
 class Guards {
   /** The leases that an intact entry has granted, revoked or used. */
   readonly knownLeases = new Set<bigint>();
+  /** The revision of each deletion behind the gap, by `latin1` key. */
+  readonly deletions = new Map<string, number>();
   readonly #keys: MvccStore;
   readonly #revisionBeforeGap: number;
   readonly #indexBeforeGap: number;
-  /** The revision of each deletion behind the gap, by `latin1` key. */
-  readonly #deletions = new Map<string, number>();
+  /** Revision up to which the store has every record that a guard can match. */
+  readonly #exactRevision: number;
 
-  constructor(keys: MvccStore, indexBeforeGap: number) {
-    this.#indexBeforeGap = indexBeforeGap;
+  constructor(keys: MvccStore, { after, isCompacted }: LenientStart) {
+    this.#indexBeforeGap = after;
     this.#keys = keys;
     this.#revisionBeforeGap = keys.revision;
-    keys.onRevision = (revision, changes) => {
-      for (const { key, isDelete } of changes) if (isDelete) this.#deletions.set(key, revision);
-    };
+    this.#exactRevision = isCompacted ? 1 : keys.revision;
   }
 
   translate(guard: Compare, index: number): Compare {
     const { target, result, key, rangeEnd, modRevision } = guard;
     const seen = Number(modRevision ?? 0n);
     if (target !== COMPARE_TARGET.mod || result !== COMPARE_RESULT.equal || rangeEnd.length > 0) return guard;
-    if (seen <= this.#revisionBeforeGap || seen > this.#revisionMax(index)) return guard;
+    if (seen <= this.#exactRevision || seen > this.#revisionMax(index)) return guard;
     const stored = this.#keys.heads({ key, end: undefined })[0]?.modRevision;
-    if (seen < (stored ?? this.#deletions.get(latin1(key)) ?? 0)) return guard;
+    if (seen < (stored ?? this.deletions.get(latin1(key)) ?? 0)) return guard;
     this.#keys.revision = Math.max(this.#keys.revision, seen);
     return { ...guard, modRevision: BigInt(stored ?? 0) };
   }

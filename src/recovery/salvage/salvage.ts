@@ -5,6 +5,7 @@
  * 2. If pages or revisions are missing, a scan of all other pages provides more.
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
  * 4. `repair-history.ts` makes the history consistent.
+ * 5. `lost-writes.ts` estimates the last writes in the holes that remain.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
@@ -30,11 +31,13 @@ import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
+import { estimateLostWrites, type LossyHistory } from './lost-writes.ts';
 import {
   lostRevisions,
   partialRevisions,
   repairHistory,
   type Repaired,
+  type RepairJob,
   unknownRevisions,
 } from './repair-history.ts';
 import { assembleSmallBuckets, replaceLostLeases, liftLaterRestrictions } from './small-buckets.ts';
@@ -51,6 +54,8 @@ export interface SalvageJob {
   revisionMax: number;
   /** The etcd version to assume if no tree names one. */
   version: Version;
+  /** The etcd version whose rules apply the WAL. */
+  targetVersion: Version;
   pacer: Pacer;
 }
 
@@ -110,7 +115,8 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
 
   const revision =
     job.revisionMax >= compactRevision ? Math.min(historyEnd.revision, job.revisionMax) : historyEnd.revision;
-  const repaired = await repairHistory({ set, revision, compactRevision, confirmed, pacer });
+  const repair = { set, revision, compactRevision, confirmed, pacer };
+  const repaired = await repairWithEstimates(repair, { others: small.rows, anchors, historyEnd }, job);
   const rows = new Overlay(new RecordsView(repaired.records, small.rows));
   for (const mark of repaired.compactRevision > 0 ? [SCHEDULED_KEY, FINISHED_KEY] : [])
     rows.put('meta', Buffer.from(mark), encodeMark(repaired.compactRevision));
@@ -131,7 +137,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   const [index, treeIndex = 0] = [historyEnd.index, trees[0]?.index];
   if (!isCut && index !== undefined && index < treeIndex)
     liftLaterRestrictions(rows, job.wal.entriesIn(index, treeIndex));
-  const warnings = isCut || small.losses.length > 0 ? replaceLostLeases(rows, repaired.keys.leased()) : [];
+  const warnings = replaceLostLeases(rows, repaired.keys.leased());
   if (repaired.compactRevision > compactRevision)
     warnings.push(
       `the history is incomplete, so the result is compacted at revision ${repaired.compactRevision}`,
@@ -156,6 +162,24 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
       ...(isCut || job.wal.lastIndex > 0 ? [] : describeUnreached(set, revision)),
     ],
   };
+}
+
+/** Repairs the history, together with the estimated writes of its lost revisions. */
+async function repairWithEstimates(
+  repair: RepairJob,
+  { historyEnd, ...known }: Pick<LossyHistory, 'others' | 'anchors'> & { historyEnd: HistoryEnd },
+  job: SalvageJob,
+): Promise<Repaired> {
+  const { set, revision } = repair;
+  const { index } = historyEnd;
+  const repaired = await repairHistory(repair);
+  if (index === undefined || revision < historyEnd.revision || known.anchors.length === 0) return repaired;
+  const rows = await estimateLostWrites({ ...known, found: set.records, repaired, index }, job);
+  if (rows.length === 0) return repaired;
+  const records = rows.map((row) => recordOfRow(row, { path: job.walPath, by: 'WAL' }));
+  for (const record of records) record.doubt = 'replayed';
+  set.add(records);
+  return await repairHistory(repair);
 }
 
 /** A stale last leaf and a commit that never finished both leave later records in pages outside of the tree. */

@@ -1,0 +1,118 @@
+/**
+ * Estimates the writes of lost revisions that the WAL holds, but cannot rebuild with proof. The entries are applied as
+ * behind a gap. The last write of a key is taken if it can have a lost revision, and no record of the key is as new.
+ */
+import { compareBytes, fromLatin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import {
+  type Compare,
+  COMPARE_RESULT,
+  COMPARE_TARGET,
+  internalRaftRequest,
+} from '../../format/proto/rpcpb.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import { includesRevision, type RevisionRange } from '../../state/ranges.ts';
+import type { Anchor } from '../../state/rebuild/anchors.ts';
+import { requestIn } from '../../state/shared-history.ts';
+import type { BackendView, Pair } from '../../store/backend/backend.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import type { Change } from '../../store/mvcc/key-change.ts';
+import { FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
+import { encodeRevision } from '../../store/mvcc/record.ts';
+import { type FoundRecord, readRecord, RecordsView } from '../pages/found-record.ts';
+import { applyLeniently, type LenientJob } from './behind-gap.ts';
+import type { Repaired } from './repair-history.ts';
+import { liftLaterRestrictions } from './small-buckets.ts';
+
+/** First sub revision of an estimated record. The distance from the real ones keeps its revision among the lost. */
+const ESTIMATED_SUB = 2 ** 30;
+
+export interface LossyHistory {
+  /** All records that were found, in revision order. */
+  found: readonly FoundRecord[];
+  repaired: Repaired;
+  /** The other buckets. */
+  others: BackendView;
+  anchors: readonly Anchor[];
+  /** The last entry that the history reflects. */
+  index: number;
+}
+
+/** Returns one record for each key whose last write is probably lost. Its revision is one of the lost ones. */
+export async function estimateLostWrites(history: LossyHistory, job: LenientJob): Promise<Pair[]> {
+  const { repaired, anchors } = history;
+  const holes = [...repaired.unknown, ...repaired.lost];
+  const records: Pair[] = [];
+  for (const [name, { index, isDelete, bytes }] of await lastChanges(holes, history, job)) {
+    const next = partitionPoint(anchors, (anchor) => anchor.index < index);
+    const [after, upTo] = [anchors[next - 1]?.revision ?? 0, anchors[next]?.revision ?? Infinity];
+    const hole = holes[partitionPoint(holes, ({ first }) => first <= upTo) - 1];
+    if (!hole || hole.last <= after) continue;
+    const revision = Math.min(hole.last, upTo);
+    const { key, value, lease, ...head } = keyValue.decode(bytes);
+    const known = repaired.newest[repaired.keys.find(fromLatin1(name))];
+    const isShown = known && !isDelete && compareBytes(keyValue.decode(readRecord(known)).value, value) === 0;
+    if (isShown || (known ? known.main >= revision : isDelete)) continue;
+    // Each version needs a revision of its own.
+    const version = Math.min(head.version, revision - 1);
+    const createRevision = version === 1 ? revision : Math.min(head.createRevision, revision - version + 1);
+    const put = { key, value, lease, createRevision, modRevision: revision, version };
+    records.push({
+      key: encodeRevision(revision, ESTIMATED_SUB + records.length, isDelete),
+      value: keyValue.encode(isDelete ? { key } : put),
+    });
+  }
+  return records;
+}
+
+/** Applies the entries from the first hole on, and returns the last change of each `latin1` key with its entry. */
+async function lastChanges(
+  [hole]: readonly RevisionRange[],
+  { found, others, anchors, index: upTo }: LossyHistory,
+  job: LenientJob,
+): Promise<Map<string, Change & { index: number }>> {
+  const changes = new Map<string, Change & { index: number }>();
+  if (!hole) return changes;
+  const start = anchors.findLast(({ revision }) => revision < hole.first) ?? {
+    index: 0,
+    revision: hole.first - 1,
+  };
+  const rows = new Overlay(
+    new RecordsView(
+      found.filter(({ main }) => main <= start.revision),
+      others,
+    ),
+  );
+  for (const mark of [SCHEDULED_KEY, FINISHED_KEY]) rows.delete('meta', Buffer.from(mark));
+  liftLaterRestrictions(rows, job.wal.entriesIn(start.index, upTo));
+  const onChange = (change: Change, index: number): void =>
+    void changes.set(change.key, { ...change, index });
+  await applyLeniently(
+    rows,
+    job.wal.entriesIn(start.index, upTo),
+    { after: start.index, isCompacted: true, onChange },
+    job,
+  );
+  return changes;
+}
+
+/**
+ * Returns an entry after the salvaged history, with guards that hold if their client has probably seen a lost write. These
+ * guards would otherwise fail, and so would all later updates of their keys. `keys` must reflect the entries before it.
+ */
+export function withLostGuards(entry: WalEntry, { keys, lost, unknown }: Repaired): WalEntry {
+  const request = lost.length + unknown.length > 0 ? requestIn(entry) : undefined;
+  if (!request?.txn) return entry;
+  const translate = (guard: Compare): Compare => {
+    const { target, result, key, rangeEnd } = guard;
+    const seen = Number(guard.modRevision ?? 0n);
+    if (target !== COMPARE_TARGET.mod || result !== COMPARE_RESULT.equal || rangeEnd.length > 0) return guard;
+    if (!includesRevision(lost, seen) && !includesRevision(unknown, seen)) return guard;
+    const id = keys.find(key);
+    const isLive = id !== -1 && keys.seek(id);
+    const hasLaterRecord = id !== -1 && keys.main > seen && !(isLive && keys.sub >= ESTIMATED_SUB);
+    return hasLaterRecord ? guard : { ...guard, modRevision: BigInt(isLive ? keys.main : 0) };
+  };
+  const txn = { ...request.txn, compare: request.txn.compare.map(translate) };
+  return { ...entry, data: internalRaftRequest.encode({ ...request, txn }) };
+}
