@@ -49,6 +49,8 @@ export class MissingKeys {
   readonly #suspects = new Map<string, Suspect>();
   /** The revocations whose grant has not been passed yet, by lease. */
   readonly #revocations = new Map<bigint, number>();
+  /** The leases of the database that a passed entry revokes. A grant before that entry may be a failed duplicate. */
+  readonly #grantedAgain = new Set<bigint>();
 
   constructor(subject: Subject) {
     this.#subject = subject;
@@ -62,7 +64,11 @@ export class MissingKeys {
   /** Pass the entries from that of the compaction back to the oldest. Later deletions have left a tombstone. */
   compare(request: InternalRaftRequest | undefined, index: number, { access, isApplied }: Outcome): void {
     if (request?.leaseGrant) this.#revocations.delete(request.leaseGrant.id);
-    if (request?.leaseRevoke) return void this.#revocations.set(request.leaseRevoke.id, index);
+    const revoked = request?.leaseRevoke?.id;
+    if (revoked !== undefined) {
+      if (this.#hasLasted(revoked)) this.#grantedAgain.add(revoked);
+      return void this.#revocations.set(revoked, index);
+    }
     const op = writeOf(request);
     if (!op || this.#ranges.size >= RANGES_MAX) return;
     const ops = flatten(op);
@@ -76,7 +82,9 @@ export class MissingKeys {
       if ([...this.#ranges.values()].some((range) => isInRange(put.key, range))) continue;
       const kind = isApplied(put) ? 'put' : kindOfPut(put, op);
       const name = latin1(put.key);
-      if (isOnlyWrite(put, op)) this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: false });
+      // A put that keeps its lease may have expired with it.
+      if (isOnlyWrite(put, op) && !put.ignoreLease)
+        this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: false });
       if (!kind || this.#suspects.has(name) || this.#suspects.size >= SUSPECTS_MAX) continue;
       if (kind === 'put' && access() === 'unknown')
         this.#subject.onAbsentWrite?.({ index, key: name, needsRefusal: true });
@@ -99,7 +107,7 @@ export class MissingKeys {
   }
 
   #hasLasted(lease: bigint): boolean {
-    return !this.#revocations.has(lease) && this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
+    return !this.#grantedAgain.has(lease) && this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
   }
 
   #mayExpire(key: Uint8Array): void {

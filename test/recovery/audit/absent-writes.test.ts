@@ -182,3 +182,15 @@ describe('for an update below the compaction that can have failed', () => {
     });
   }
 });
+
+for (const [name, requests] of Object.entries({
+  'was granted twice, and again after its revocation': [grant(7n)],
+  'a later put has kept': [{ put: { key: text('leased'), value: text('new'), ignoreLease: true } }],
+}))
+  test(`accepts a key that has expired with a lease that ${name}`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(grant(7n), ...puts(3), put('leased', 'v', 7n), put('a'), ...requests, put('b'));
+    member.apply({ leaseRevoke: { id: 7n } }, grant(7n), put('c'));
+    member.apply(compact(member.revision));
+    assert.equal((await plan(await member.directory({ firstIndex: 5 }))).verdict, 'COMPLETE');
+  });
