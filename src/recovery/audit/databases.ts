@@ -170,6 +170,10 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
   for (const database of witnesses.databases) {
     const relation = rivals.get(database);
     if (!relation && (!isDoubtful || isSourceOf(database, audit, source))) continue;
+    // A database that has applied the same entries with another outcome puts the tie of its WAL in doubt.
+    const wal = database.member?.wal;
+    if (source && relation && wal && database.index <= result.index)
+      nameKeysOf([wal], { after: source.index, upTo: result.index }, 'replayed', audit);
     const isAhead = source !== undefined && relation === 'later' && database.revision > result.revision;
     const newest = new Map<string, { revision: number; isEqual: boolean }>();
     await comparePuts(database, audit, isAhead ? result.revision : 0, ({ key, revision, isEqual }) => {

@@ -48,15 +48,22 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     else if (audit.ownWals.size === 0) limits.push(reason);
   }
   const tail = findTail(wals, ends, audit);
-  if (tail) losses.push(tail);
+  if (tail) {
+    losses.push(tail);
+    nameKeysOf(wals, { after: result.index, upTo: Infinity }, 'not-applied', audit);
+  }
   const gap = findGap(wals, audit);
   if (gap) later(gap);
   findLaterUnused(audit).forEach(later);
   auditRenamedSegments(wals, audit);
   for (const one of wals) {
     if (await isPlaced(one, audit, isProven)) continue;
-    if (isProven) later(`nothing shows that ${one.name} is older`);
-    for (const key of distinct(namedKeys(one.wal.entries({ after: 0, upTo: Infinity }), 'not-applied')))
+    const reason = `nothing shows that ${one.name} is older`;
+    const hasOtherInput = witnesses.databases.some(({ member }) => member !== one.member);
+    if (isProven) later(reason);
+    else if (hasOtherInput) losses.push({ kind: 'history', message: `${reason}, or of the same history` });
+    const spans = one.wal.spans().map((span) => span.entries({ after: 0, upTo: Infinity }));
+    for (const key of distinct(...spans.map((entries) => namedKeys(entries, 'not-applied'))))
       audit.keys.push(key);
   }
 

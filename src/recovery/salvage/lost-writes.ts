@@ -14,6 +14,7 @@ import type { WalEntry } from '../../member/effective-wal.ts';
 import { includesRevision, type RevisionRange } from '../../state/ranges.ts';
 import type { Anchor } from '../../state/rebuild/anchors.ts';
 import { requestIn } from '../../state/shared-history.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import type { Change } from '../../store/mvcc/key-change.ts';
@@ -33,6 +34,8 @@ export interface LossyHistory {
   repaired: Repaired;
   /** The other buckets. */
   others: BackendView;
+  /** Whether these buckets are those of the last entry. */
+  hasCurrentLeases: boolean;
   anchors: readonly Anchor[];
   /** The last entry that the history reflects. */
   index: number;
@@ -40,7 +43,7 @@ export interface LossyHistory {
 
 /** Returns one record for each key whose last write is probably lost. Its revision is one of the lost ones. */
 export async function estimateLostWrites(history: LossyHistory, job: LenientJob): Promise<Pair[]> {
-  const { repaired, anchors } = history;
+  const { repaired, others, hasCurrentLeases, anchors } = history;
   const holes = [...repaired.unknown, ...repaired.lost];
   const records: Pair[] = [];
   for (const [name, { index, isDelete, bytes }] of await lastChanges(holes, history, job)) {
@@ -50,6 +53,7 @@ export async function estimateLostWrites(history: LossyHistory, job: LenientJob)
     if (!hole || hole.last <= after) continue;
     const revision = Math.min(hole.last, upTo);
     const { key, value, lease, ...head } = keyValue.decode(bytes);
+    if (hasCurrentLeases && lease !== 0n && !others.get('lease', leaseKey(lease))) continue;
     const known = repaired.newest[repaired.keys.find(fromLatin1(name))];
     const isShown = known && !isDelete && compareBytes(keyValue.decode(readRecord(known)).value, value) === 0;
     if (isShown || (known ? known.main >= revision : isDelete)) continue;

@@ -122,8 +122,9 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     // A record that the compaction deleted shows that the earlier records of its key are obsolete too.
     if (set.isCompacted(record)) view.isTombstone = true;
     else if (isOld && set.isDisputed(record)) record.doubt = 'conflict';
-    // A stale or damaged page must not override a record that is known to have survived the compaction.
-    const mayBeWrong = !set.mayHaveStaleLeaf && (record.origin.by !== 'WAL' || record.doubt !== undefined);
+    // An estimate, or a stale or damaged page, must not override a record that is known to have survived the compaction.
+    const isUnproven = record.origin.by !== 'WAL' || record.doubt !== undefined;
+    const mayBeWrong = record.doubt === 'replayed' || (isUnproven && !set.mayHaveStaleLeaf);
     const followsSurvivor = isOld && id !== -1 && !newest[id]!.isTombstone && hasSurvived(newest[id]!);
     if (followsSurvivor && mayBeWrong && !hasSurvived(record)) {
       ids[at] = -1;

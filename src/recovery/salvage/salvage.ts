@@ -116,7 +116,8 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
   const revision =
     job.revisionMax >= compactRevision ? Math.min(historyEnd.revision, job.revisionMax) : historyEnd.revision;
   const repair = { set, revision, compactRevision, confirmed, pacer };
-  const repaired = await repairWithEstimates(repair, { others: small.rows, anchors, historyEnd }, job);
+  const known = { others: small.rows, hasCurrentLeases: small.losses.length === 0, anchors, historyEnd };
+  const repaired = await repairWithEstimates(repair, known, job);
   const rows = new Overlay(new RecordsView(repaired.records, small.rows));
   for (const mark of repaired.compactRevision > 0 ? [SCHEDULED_KEY, FINISHED_KEY] : [])
     rows.put('meta', Buffer.from(mark), encodeMark(repaired.compactRevision));
@@ -167,7 +168,10 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
 /** Repairs the history, together with the estimated writes of its lost revisions. */
 async function repairWithEstimates(
   repair: RepairJob,
-  { historyEnd, ...known }: Pick<LossyHistory, 'others' | 'anchors'> & { historyEnd: HistoryEnd },
+  {
+    historyEnd,
+    ...known
+  }: Pick<LossyHistory, 'others' | 'hasCurrentLeases' | 'anchors'> & { historyEnd: HistoryEnd },
   job: SalvageJob,
 ): Promise<Repaired> {
   const { set, revision } = repair;
