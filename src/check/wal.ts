@@ -23,6 +23,7 @@ import { unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf, findStrayDirectory } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
+import { RESTORE_TERM } from '../member/start.ts';
 import { endsInFullSegment, missingCommitted, scanWal } from '../member/wal-reading.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
@@ -199,9 +200,6 @@ async function compareDatabase(
   }
   return { obstacle, alarms: comparison?.alarms };
 }
-
-/** Term of a raft snapshot written by `snapshot restore`. A server never uses it: the first leader has term 2. */
-const RESTORE_TERM = 1;
 
 function checkSnapRecords({ wal, snaps }: WalScan, input: WalPaths, found: Found): void {
   const { records } = wal;

@@ -24,6 +24,7 @@ import { SegmentReader } from '../format/wal/segment.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
 import { changedWhileRead } from '../store/database.ts';
 import { ClusterLog } from './cluster-log.ts';
+import { RESTORE_TERM } from './start.ts';
 
 /** An entry and the position of its record. `data` is valid until the next entry is read. */
 export interface WalEntry extends CommittedEntry {
@@ -308,7 +309,7 @@ export class EffectiveWal {
   #addSnapshot(snapshot: WalSnapshot): void {
     const { index, term } = snapshot;
     if (index === 0) return;
-    if (!this.hasNormalEntry) this.isRestored = true;
+    if (!this.hasNormalEntry && term === RESTORE_TERM) this.isRestored = true;
     const isReceived = index > this.lastIndex || (index > this.commit && term > (this.termAt(index) ?? term));
     if (isReceived) this.#pendingSnapshot = snapshot;
   }

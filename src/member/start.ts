@@ -44,6 +44,8 @@ export function startOf(version: Version, directory: Directory): Start {
   return obstacle === undefined ? { index: point.index } : { obstacle };
 }
 
+/** Term of a raft snapshot written by `snapshot restore`. A server never uses it: the first leader has term 2. */
+export const RESTORE_TERM = 1;
 const BEGINNING: SnapPoint = { term: 0, index: 0 };
 
 function chooseSnap(version: Version, directory: Directory): SnapPoint {

@@ -2,6 +2,7 @@
 import { formatId } from '../../../format/ids.ts';
 import { encodeConfState, encodeMember } from '../../../format/proto/member-json.ts';
 import { plannedConfState, type RestoredCluster } from '../../../member/cluster-plan.ts';
+import { RESTORE_TERM } from '../../../member/start.ts';
 import { encodeMark, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
 import type { Edits } from '../../../store/rewrite.ts';
@@ -13,9 +14,6 @@ import type { SchemaState } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
-
-/** The term in which a restored cluster's members joined. */
-export const RESTORE_TERM = 1;
 
 export interface EditPlan {
   edits: Edits;

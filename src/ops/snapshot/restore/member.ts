@@ -17,7 +17,7 @@ import { plannedConfState, type RestoredCluster } from '../../../member/cluster-
 import { snapBytes, snapPath, v2StoreBytes } from '../../../member/snap-file.ts';
 import { readBackMismatch } from '../../../store/new-file.ts';
 import { TRAITS, type Version } from '../../../store/versions.ts';
-import { RESTORE_TERM } from './edits.ts';
+import { RESTORE_TERM } from '../../../member/start.ts';
 
 const SNAP_MODE = 0o666;
 const SEGMENT_MODE = 0o600;
