@@ -34,6 +34,7 @@ import {
   differingPart,
   fitsRecord,
   flatten,
+  hasReplacedSectors,
   v3RequestOf,
   writeOf,
   isInRange,
@@ -249,11 +250,11 @@ class LiveValues {
         this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
       return;
     }
-    const damage =
-      part === 'value' && damageBetween(put.value, change.bytes.subarray(change.valueStart, change.valueEnd));
+    const stored = change.bytes.subarray(change.valueStart, change.valueEnd);
+    const damage = part === 'value' && damageBetween(put.value, stored);
     const { createRevision, modRevision } = this.#record;
-    const isFlipped =
-      damage === 'bit' &&
+    const isAltered =
+      (damage === 'bit' || hasReplacedSectors(put.value, stored)) &&
       put.value.length >= UNIQUE_BYTES &&
       fitsRecord({ put, op: write.op }, { lease: change.lease, createRevision, modRevision });
     const exists = (lease: bigint): boolean => this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
@@ -264,7 +265,7 @@ class LiveValues {
         (exists(put.lease) &&
           damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit' &&
           fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
-    if (damage === 'zeros' || isFlipped || hasWrongLease) this.#set(ALTERED);
+    if (damage === 'zeros' || isAltered || hasWrongLease) this.#set(ALTERED);
     const absent = { index: write.index, key: latin1(put.key) };
     if (write.isCertain) this.#set(CONTRADICTED);
     else if (isOnlyWrite(put, write.op)) this.#subject.onAbsentWrite?.({ ...absent, needsRefusal: false });

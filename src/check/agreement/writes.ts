@@ -15,6 +15,7 @@ import {
   type PutRequest,
   type RequestOp,
 } from '../../format/proto/rpcpb.ts';
+import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
@@ -206,6 +207,21 @@ export function damageBetween(written: Uint8Array, stored: Uint8Array): 'bit' | 
   const isZeroed =
     run.length >= ZEROED_BYTES_MIN && run.length < stored.length && run.every((byte) => byte === 0);
   return isZeroed ? 'zeros' : undefined;
+}
+
+/** Number of bytes at the ends of a replaced sector that may be equal by chance. */
+const EQUAL_EDGE_MAX = 8;
+
+/** Returns whether `stored` is `written` with other content in whole sectors, as a stale overflow page leaves it. */
+export function hasReplacedSectors(written: Uint8Array, stored: Uint8Array): boolean {
+  if (written.length !== stored.length || written.length <= SECTOR_SIZE) return false;
+  const differs = (byte: number, i: number): boolean => byte !== stored[i];
+  const [start, end] = [written.findIndex(differs), written.findLastIndex(differs) + 1];
+  const size = end - start;
+  const isDense = start >= 0 && size >= SECTOR_SIZE / 2 && written.filter(differs).length > size / 2;
+  const isWhole =
+    (size + EQUAL_EDGE_MAX) % SECTOR_SIZE <= EQUAL_EDGE_MAX || written.length - end <= EQUAL_EDGE_MAX;
+  return isDense && isWhole && written.length - size >= SECTOR_SIZE;
 }
 
 /**

@@ -2,7 +2,8 @@
  * Estimates the writes of lost revisions that the WAL holds, but cannot rebuild with proof. The entries are applied as
  * behind a gap. The last write of a key is taken if it can have a lost revision, and no record of the key is as new.
  */
-import { compareBytes, fromLatin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { damageBetween, flatten, hasReplacedSectors } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import {
   type Compare,
@@ -13,7 +14,7 @@ import {
 import type { WalEntry } from '../../member/effective-wal.ts';
 import { includesRevision, type RevisionRange } from '../../state/ranges.ts';
 import type { Anchor } from '../../state/rebuild/anchors.ts';
-import { requestIn } from '../../state/shared-history.ts';
+import { requestIn, writeIn } from '../../state/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -67,6 +68,27 @@ export async function estimateLostWrites(history: LossyHistory, job: LenientJob)
     });
   }
   return records;
+}
+
+/** Returns the records of the contradicted `latin1` keys, each with the value of the put that it is a damaged copy of. */
+export function repairValues(
+  contradicted: ReadonlySet<string>,
+  { keys, newest }: Repaired,
+  entries: Iterable<WalEntry>,
+): Pair[] {
+  const records = new Map<FoundRecord, Pair>();
+  for (const entry of contradicted.size > 0 ? entries : []) {
+    for (const { requestPut: put } of flatten(writeIn(entry) ?? {})) {
+      const record = put && contradicted.has(latin1(put.key)) ? newest[keys.find(put.key)] : undefined;
+      if (!put || !record || record.origin.by === 'WAL') continue;
+      const stored = keyValue.decode(readRecord(record));
+      if (compareBytes(put.value, stored.value) === 0) records.delete(record);
+      if (!damageBetween(put.value, stored.value) && !hasReplacedSectors(put.value, stored.value)) continue;
+      const value = keyValue.encode({ ...stored, value: put.value });
+      records.set(record, { key: encodeRevision(record.main, record.sub), value });
+    }
+  }
+  return [...records.values()];
 }
 
 /** Applies the entries from the first hole on, and returns the last change of each `latin1` key with its entry. */

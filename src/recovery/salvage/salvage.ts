@@ -31,7 +31,7 @@ import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
-import { estimateLostWrites, type LossyHistory } from './lost-writes.ts';
+import { estimateLostWrites, type LossyHistory, repairValues } from './lost-writes.ts';
 import {
   lostRevisions,
   partialRevisions,
@@ -178,12 +178,19 @@ async function repairWithEstimates(
   const { index } = historyEnd;
   const repaired = await repairHistory(repair);
   if (index === undefined || revision < historyEnd.revision || known.anchors.length === 0) return repaired;
-  const rows = await estimateLostWrites({ ...known, found: set.records, repaired, index }, job);
+  const rows = [
+    ...repairValues(contradictedKeysOf(job), repaired, job.wal.entriesIn(0, index)),
+    ...(await estimateLostWrites({ ...known, found: set.records, repaired, index }, job)),
+  ];
   if (rows.length === 0) return repaired;
   const records = rows.map((row) => recordOfRow(row, { path: job.walPath, by: 'WAL' }));
   for (const record of records) record.doubt = 'replayed';
   set.add(records);
   return await repairHistory(repair);
+}
+
+function contradictedKeysOf({ databases }: SalvageJob): Set<string> {
+  return new Set(databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
 }
 
 /** A stale last leaf and a commit that never finished both leave later records in pages outside of the tree. */
@@ -360,7 +367,7 @@ async function fillFromWal(
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added: FoundRecord[] = [];
   // The absence of such a record does not show that a compaction has deleted it.
-  const contradicted = new Set(job.databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
+  const contradicted = contradictedKeysOf(job);
   let reached: Anchor | undefined = anchors.at(-1);
   const windows = rebuildRecords({
     rows,

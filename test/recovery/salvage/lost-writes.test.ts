@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
@@ -56,4 +57,16 @@ test('applies the updates whose guards name a lost revision, but not a second up
   for (let i = 0; i < KEY_COUNT; i++)
     member.apply(swap(`k${i}`, 'updated', i + 2), swap(`k${i}`, 'too late', i + 2));
   await assertSaves(t, member, await member.directory(options), 'k30');
+});
+
+test('repairs a stale overflow page from the first write of a purged WAL', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const value = 'x'.repeat(3 * PAGE_SIZE);
+  member.apply(put('large'), swap('large', value, 2), put('later'), compact(4));
+  const database = await member.commit();
+  const offset = Math.ceil(database.indexOf(value) / PAGE_SIZE) * PAGE_SIZE;
+  database.fill('y', offset, offset + PAGE_SIZE);
+  const dataDir = await member.directory({ database, firstIndex: 4 });
+  assert.equal((await verify(dataDir)).verdict, 'DAMAGED');
+  await assertSaves(t, member, dataDir, 'large');
 });
