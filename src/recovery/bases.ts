@@ -3,24 +3,35 @@ import { basename } from 'node:path';
 import { compareBytes } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
+import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
+import { countWrites } from '../check/agreement/writes.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
+import type { EffectiveWal, WalEntry } from '../member/effective-wal.ts';
 import { certainEntries, isCertainSpan } from '../member/effective-wal.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
-import { findAnchors } from '../state/rebuild/anchors.ts';
+import { type Anchor, findAnchors } from '../state/rebuild/anchors.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
+import { valueOf } from '../store/mvcc/key-value.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
 import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import { findReapplied } from './audit/early-rows.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
-import { lastWritesOf, leadsTo, shareMember } from '../state/shared-history.ts';
+import {
+  highestSeenRevision,
+  lastWritesOf,
+  leadsTo,
+  requestIn,
+  rowsAt,
+  shareMember,
+} from '../state/shared-history.ts';
 import type { Loss } from '../state/losses.ts';
 import { differentHistories } from './pages/record-set.ts';
 import type { StateTree } from './pages/tree.ts';
@@ -335,16 +346,51 @@ async function isRestoreSource(
     for (const file of [source, ...older]) {
       const entries = certainEntries([restored], { after: 0, upTo: Infinity });
       const anchors = await findAnchors(new BoltView(file), entries, pacer).catch(ignoreDamage);
-      if ((anchors?.length ?? 0) >= ANCHORS_MIN) return true;
+      if (anchors && areEvidence(anchors, new BoltView(file), restored)) return true;
     }
     return false;
   };
   if (origin?.isLossy && (await isLater())) return false;
   if (isForeignWal({ schema, wal: restored }) || wal.contradicts(point)) return true;
-  if (point.index > wal.lastIndex) return !(await isLater());
+  if (point.index > wal.lastIndex)
+    return !(await isLater()) || (await lacksEndOf(restored, { source, revision }, pacer));
   // The restored cluster may have reached the same index in the same term.
   const lastWrites = lastWritesOf(new BoltView(source), revision);
   return lastWrites.length > 0 && !wals.some((one) => leadsTo(one.wal, lastWrites, point));
+}
+
+/** Returns whether the common writes are unlikely to be repetitions: they have long values, or are most of the WAL. */
+function areEvidence(anchors: readonly Anchor[], rows: BackendView, wal: EffectiveWal): boolean {
+  const isDistinctive = ({ value }: Pair): boolean => valueOf(value).length >= DISTINCTIVE_BYTES;
+  const distinctive = anchors.filter(({ revision }) => rowsAt(rows, revision)?.every(isDistinctive));
+  if (distinctive.length >= ANCHORS_MIN) return true;
+  const entries = certainEntries([wal], { after: 0, upTo: anchors.at(-1)?.index ?? 0 });
+  return anchors.length >= Math.max(ANCHORS_MIN, countWrites(entries) / 2);
+}
+
+/**
+ * Returns whether a tree is older than the end of a WAL, although they have common writes: a guard names a later revision,
+ * or the tree lacks all the puts after the last common one. Clients repeat their first writes after a restore.
+ */
+async function lacksEndOf(
+  wal: EffectiveWal,
+  { source, revision }: Pick<StateTree, 'source' | 'revision'>,
+  pacer: Pacer,
+): Promise<boolean> {
+  const rows = new BoltView(source);
+  const entries = (after: number): Iterable<WalEntry> => certainEntries([wal], { after, upTo: Infinity });
+  if (highestSeenRevision(entries(0)) > revision) return true;
+  const last = (await findAnchors(rows, entries(0), pacer).catch(ignoreDamage))?.at(-1);
+  if (!last) return false;
+  const keys = await MvccStore.open(new Overlay(rows), pacer);
+  let absentCount = 0;
+  for (const entry of entries(last.index)) {
+    const key = requestIn(entry)?.put?.key;
+    if (!key) continue;
+    if ((keys.heads({ key, end: undefined })[0]?.modRevision ?? 0) > last.revision) return false;
+    absentCount++;
+  }
+  return absentCount >= ANCHORS_MIN;
 }
 
 /** Returns the backup as `snapshot restore` leaves it before the first entry. */
@@ -353,7 +399,7 @@ function asRestored(base: RecoveryBase): RecoveryBase {
   for (const bucket of ['members', 'members_removed'])
     for (const { key } of base.rows.scan(bucket)) rows.delete(bucket, key);
   rows.put('meta', Buffer.from('consistent_index'), encodeIndex(0));
-  const message = `the result is right only if the member was restored from ${base.path}, without --bump-revision`;
+  const message = `the result is right only if the member was restored from ${base.path}; a --bump-revision changes the revisions`;
   return { ...base, rows, losses: [{ kind: 'values', message }] };
 }
 

@@ -10,6 +10,7 @@ import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { findDisputedKeys } from '../state/comparison.ts';
+import { highestSeenRevision } from '../state/shared-history.ts';
 import { resolveUntil, type Until } from '../state/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -184,16 +185,21 @@ async function furthestAttempt(planning: Planning): Promise<Attempt> {
   const { wal, wals, derived, version } = planning;
   const job = { ...planning, goal: EVERYTHING };
   const found = await findAttempt(EVERYTHING, planning);
-  const attempt =
-    found ??
-    (wal.lastIndex > 0 && derived.length === 0
-      ? await replayTo(emptyBase(wals[0]!.path, version), { ...job, goal: { revision: 1, index: 0 } })
-      : undefined);
-  const after = attempt && startOfGap(attempt, planning);
+  const hasOnlyEntries = !found && wal.lastIndex > 0 && derived.length === 0;
+  const bumped = found && showsBump(found.base, wal) ? found.base : undefined;
+  const start = hasOnlyEntries ? emptyBase(wals[0]!.path, version) : bumped;
+  const attempt = start ? await replayTo(start, { ...job, goal: { ...EVERYTHING, index: 0 } }) : found;
+  const after = bumped ? 0 : attempt && startOfGap(attempt, planning);
   const behindGap = after === undefined ? undefined : await replayBehindGap(attempt!, after, job);
   if (behindGap) return { ...attempt!, behindGap, revision: behindGap.revision, isAtGoal: false };
   if (!found) throw nothingLeft(planning);
   return found;
+}
+
+/** Returns whether the base is the backup of a restore, and a guard names a revision that only a bump can have reached. */
+function showsBump({ point, losses, revision }: RecoveryBase, wal: MergedWal): boolean {
+  if (point?.index !== 0 || losses.length === 0) return false;
+  return highestSeenRevision(wal.entriesIn(0, wal.lastIndex)) > revision + wal.lastIndex;
 }
 
 /** Returns the last entry whose effect the state certainly has, if the WAL is of its history and cannot continue it. */

@@ -8,7 +8,7 @@ import { canProduce, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
 import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
-import type { InternalRaftRequest, RequestOp } from '../format/proto/rpcpb.ts';
+import { COMPARE_RESULT, type InternalRaftRequest, type RequestOp } from '../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntrySpan, WalEntry } from '../member/effective-wal.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { encodeRevision, REVISION_SIZE } from '../store/mvcc/record.ts';
@@ -130,6 +130,15 @@ export function requestIn(entry: WalEntry): InternalRaftRequest | undefined {
   } catch (error) {
     return ignoreDamage(error);
   }
+}
+
+/** Returns the highest mod revision that a guard expects, or 0. Its client has probably read that revision. */
+export function highestSeenRevision(entries: Iterable<WalEntry>): number {
+  let highest = 0;
+  for (const entry of entries)
+    for (const { result, modRevision = 0n } of requestIn(entry)?.txn?.compare ?? [])
+      if (result === COMPARE_RESULT.equal) highest = Math.max(highest, Number(modRevision));
+  return highest;
 }
 
 function changesOf(rows: readonly Pair[]): StoredChange[] | undefined {

@@ -13,8 +13,8 @@ import { fixture } from '../support/fixtures.ts';
 import { appendTo, copyFixture } from '../support/member-copy.ts';
 import { liveAt, readLost, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
-import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
-import { puts } from '../support/workloads.ts';
+import { databasePath, type Request, SimulatedMember, walPath } from '../support/simulated-member.ts';
+import { puts, swap } from '../support/workloads.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const SHA256_SIZE = 32;
@@ -125,3 +125,40 @@ for (const commitCount of [1, 2])
       [],
     );
   });
+
+/** Restores a backup of 40 keys, and logs the requests. Returns the values that the WAL and the backup give. */
+async function valuesAfterRestore(
+  t: TestContext,
+  bump: number,
+  requests: Request[],
+): Promise<Map<string, unknown>> {
+  const [first, dataDir] = [join(scratch(t), 'first'), join(scratch(t), 'second')];
+  const [backup, output] = [join(scratch(t), 'backup.db'), join(scratch(t), 'result.db')];
+  writeFileSync(backup, sealed(await (await SimulatedMember.start(t)).commit()));
+  await restoreSnapshot(backup, { target: { dataDir: first }, bump: 0, token: 'same' }, plainContext());
+  const original = await SimulatedMember.open(t, 0n, readFileSync(databasePath(first)));
+  original.apply(...puts(40));
+  writeFileSync(backup, sealed(await original.commit()));
+  await restoreSnapshot(backup, { target: { dataDir }, bump, token: 'same' }, plainContext());
+  appendTo(dataDir, (writer) => {
+    for (const [i, request] of requests.entries())
+      writer.entry({ ...original.append(request), index: i + 2 });
+    writer.state({ term: original.term, vote: 0n, commit: requests.length + 1 });
+  });
+  await plan([walPath(dataDir), backup], { output });
+  return new Map(Array.from(liveAt(versionsIn(readFileSync(output))), ([key, { value }]) => [key, value]));
+}
+
+test('applies the guarded updates of a member that was restored with a bump', async (t) => {
+  const values = await valuesAfterRestore(t, 1000, [swap('k0', 'first', 2), swap('k0', 'second', 1042)]);
+  assert.deepEqual([values.size, values.get('k0')], [40, 'second']);
+});
+
+test('applies a restored WAL although it repeats two short values of its backup', async (t) => {
+  const values = await valuesAfterRestore(t, 0, [...['a', 'b', 'c', 'd'].map((key) => put(key)), ...puts(2)]);
+  assert.equal(values.size, 44);
+});
+
+test('applies a restored WAL that begins with the same writes as its backup', async (t) => {
+  assert.equal((await valuesAfterRestore(t, 0, [...puts(20), put('a'), put('b')])).size, 42);
+});
