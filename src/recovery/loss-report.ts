@@ -18,6 +18,7 @@ import {
 import { findDisputedKeys } from '../state/comparison.ts';
 import { countRevisions } from '../state/ranges.ts';
 import { readRecord } from './pages/found-record.ts';
+import { scanRoots } from './pages/page-scan.ts';
 import { addedRecords, type Replayed } from './replay-to.ts';
 import type { BehindGap } from './salvage/behind-gap.ts';
 import type { Salvaged } from './salvage/salvage.ts';
@@ -47,14 +48,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   const { databases, wal, pacer } = inputs;
   const { base, salvaged, behindGap, rival, point, isAtGoal } = result;
   const losses = [...base.losses, ...result.losses];
-  // A root page that the scan has found may be an old one, and only a WAL can show that it is not.
-  const mayBeOldRoot =
-    wal.lastIndex === 0 &&
-    databases.some(
-      ({ isRootCertain, hasBrokenRoot, live }) =>
-        !isRootCertain || hasBrokenRoot || live!.index === undefined,
-    );
-  if (salvaged && (salvaged.isOpenEnded || mayBeOldRoot)) {
+  if (salvaged && (salvaged.isOpenEnded || (await mayHaveOldRoot(salvaged, inputs)))) {
     const message = `writes after revision ${salvaged.revision} may be lost: the end of the database is damaged`;
     losses.push({ kind: 'later-writes', message });
   }
@@ -129,6 +123,20 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
         : []),
     ],
   };
+}
+
+/** Returns whether the salvage may have followed an old root page. Only a WAL can show that it has not. */
+async function mayHaveOldRoot(
+  { index = Infinity }: Salvaged,
+  { databases, wal, pacer }: ReadableInputs,
+): Promise<boolean> {
+  if (wal.lastIndex > 0) return false;
+  for (const { isRootCertain, hasBrokenRoot, live, damage, lenient: source, pageSize } of databases) {
+    if (!isRootCertain || hasBrokenRoot || live!.index === undefined) return true;
+    const [newest] = damage ? await scanRoots({ source, pageSize, pacer }) : [];
+    if (newest && newest.index! > index) return true;
+  }
+  return false;
 }
 
 /** Returns the keys that a damaged backup has written after the state from which the gap was crossed. */

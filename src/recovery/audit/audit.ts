@@ -23,7 +23,7 @@ import { auditLeaseTtls } from './lease-ttls.ts';
 import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
 import { placeState } from '../../state/comparison.ts';
-import { auditValues } from './values.ts';
+import { auditValues, nameAlteredValues } from './values.ts';
 import { Witnesses } from './witnesses.ts';
 
 /**
@@ -113,10 +113,11 @@ async function auditClaim(
   else if (source?.witness) auditEarlyLeases(audit, source);
   const { losses, keys, limits, guessedIndex, committedIndex } = audit;
   if (!claim.source) losses.push(NO_SOURCE);
-  if (losses.length > 0) await nameDisputedKeys(audit, source);
   // Another leader may have replaced the entries that are not committed.
   if (losses.length > 0 && committedIndex !== undefined)
     nameKeysOf(setting.witnesses.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted', audit);
+  if (losses.length > 0) await nameDisputedKeys(audit, source);
+  if (!source) await nameAlteredValues(audit);
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = !isProven ? 'PARTIAL' : limits.length > 0 ? 'CONSISTENT' : 'COMPLETE';
   return {

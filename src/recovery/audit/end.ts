@@ -44,8 +44,10 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     );
     if (!one.wal.isRestored || audit.ownWals.has(one)) continue;
     const reason = `${one.name} may be of a later restore`;
-    if (!isShown) later(reason);
-    else if (audit.ownWals.size === 0) limits.push(reason);
+    if (!isShown) {
+      later(reason);
+      nameKeysOf([one], { after: 0, upTo: Infinity }, 'not-applied', audit);
+    } else if (audit.ownWals.size === 0) limits.push(reason);
   }
   const tail = findTail(wals, ends, audit);
   if (tail) {

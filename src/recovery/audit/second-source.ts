@@ -69,19 +69,22 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
     .toSorted((a, b) => a.revision - b.revision)
     .map(({ name, source: file }) => ({ name, state: placeState(new BoltView(file), name) }));
+  const isOnWal = (state: PlacedState): boolean =>
+    wals.some((wal) => leadsTo(wal, lastWritesOf(state.rows, state.revision), state));
   // The oldest backup is the least likely to have copied the damage.
   for (const { name, state } of backups) {
-    const lastWrites = lastWritesOf(state.rows, state.revision);
     const isTied =
       state.index < source.index &&
       !state.schema.storedOrigin &&
       shareMember(state.schema, result.schema) &&
-      wals.some((wal) => leadsTo(wal, lastWrites, state));
+      isOnWal(state);
     const derived = isTied ? await deriveFrom(state, audit, { after: state.index }) : undefined;
     if (derived) return await compareDerived(derived, name, audit);
   }
   // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
-  const newest = wals.some(({ isRestored }) => isRestored) ? backups.at(-1) : undefined;
+  const newest = wals.some(({ isRestored }) => isRestored)
+    ? backups.findLast(({ state }) => !isOnWal(state))
+    : undefined;
   const derived = newest && (await deriveFrom(newest.state, audit, { after: 0 }));
   if (!derived) return;
   // A backup with a lower auth revision is older than the one that was restored.

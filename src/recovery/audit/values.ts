@@ -1,10 +1,16 @@
 /** Finds the live values of the source that no checksum and no second copy cover. */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
-import { canFail, damageBetween, fitsRecord, flatten } from '../../check/agreement/writes.ts';
+import {
+  canFail,
+  damageBetween,
+  fitsRecord,
+  flatten,
+  hasReplacedSectors,
+} from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
 import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
@@ -14,6 +20,7 @@ import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { valueOf } from '../../store/mvcc/key-value.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -90,6 +97,25 @@ export async function auditValues(
       message: `a value may be wrong: ${witness.name} is damaged (${witness.damage}), and nothing confirms ${plural(count, 'value')}`,
     });
   return count;
+}
+
+/** Names the keys of a result without a source whose value matches no put, and differs from one as only damage does. */
+export async function nameAlteredValues({ witnesses, result, keys, pacer }: AuditCase): Promise<void> {
+  const spans = witnesses.wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
+  if (spans.length === 0) return;
+  const live = await MvccStore.open(new Overlay(result.rows), pacer);
+  const [altered, confirmed] = [new Set<string>(), new Set<string>()];
+  for (const span of spans)
+    for (const { put } of putsIn(span, Infinity)) {
+      if (pacer.isDue()) await pacer.yieldIfDue();
+      const [stored] = live.range({ key: put.key, end: undefined });
+      if (!stored) continue;
+      const value = valueOf(stored.bytes);
+      if (compareBytes(put.value, value) === 0) confirmed.add(stored.key);
+      else if (damageBetween(put.value, value) || hasReplacedSectors(put.value, value))
+        altered.add(stored.key);
+    }
+  for (const key of altered) if (!confirmed.has(key)) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
 }
 
 /** A live record that no put matches, although one has its key and size, or its value. */
