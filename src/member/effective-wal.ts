@@ -73,6 +73,8 @@ interface Run {
 const RUN_BYTES = 256 << 10;
 /** Upper bound for the bytes that frame, record and entry add to the data of an entry. */
 const FRAME_OVERHEAD_MAX = 128;
+/** Size of the frame of the shortest request. */
+const REQUEST_FRAME_SIZE_MIN = 48;
 const NO_DATA = new Uint8Array();
 
 export class EffectiveWal {
@@ -141,7 +143,27 @@ export class EffectiveWal {
       }
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
+    wal.#tieByIndexes();
     return wal;
+  }
+
+  /**
+   * Ties the entries between two damaged places. If they were bytes of a value, the real entries with their indexes would
+   * lie in the unreadable bytes, so a span is real if it has too many entries for that.
+   */
+  #tieByIndexes(): void {
+    const spans = this.spans();
+    const skippedBytes = this.reader.searches.reduce((sum, search) => sum + search.skippedBytes, 0);
+    for (const [i, { found, firstIndex, lastIndex }] of [...spans.entries()].reverse()) {
+      if (!found || found.isTied) continue;
+      const next = spans.slice(i + 1).find(isCertainSpan);
+      const followsEarlier = spans.slice(0, i).every((span) => span.lastIndex < firstIndex);
+      const isInOrder = followsEarlier && lastIndex < (next?.firstIndex ?? 0);
+      // A raft snapshot from the leader skips indexes without any bytes.
+      const mayBeSkipped = next?.firstIndex === this.#receivedIndex + 1;
+      found.isTied =
+        isInOrder && !mayBeSkipped && (lastIndex - firstIndex + 1) * REQUEST_FRAME_SIZE_MIN > skippedBytes;
+    }
   }
 
   /** Index of the first entry; `lastIndex + 1` if there are no entries. */

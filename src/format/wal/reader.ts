@@ -78,8 +78,10 @@ export interface SegmentSummary {
 
 /** A frame that a search has found. It may lie inside a value, because any client can store bytes like a record. */
 export interface FoundFrame extends Position {
-  /** Whether the frames from here lead to a clean end of the segment, which those inside a value cannot. */
+  /** Whether the frames from here are proven to lie outside of a value, as those that lead to the end of the segment. */
   isTied: boolean;
+  /** Number of unreadable bytes before the frame. */
+  skippedBytes: number;
 }
 
 interface LogOptions {
@@ -205,8 +207,11 @@ export class WalReader {
         this.#breakOff(tally, reader.end!, before, isLast);
         const isSearched = tally.isCut || this.#options.findings !== undefined;
         const at = isSearched ? findFrame(source, reader.offset + FRAME_WORD_SIZE) : undefined;
-        if (at === undefined) break;
-        found = { file: this.#path, offset: at, isTied: false };
+        if (at === undefined) {
+          if (found) found.isTied = reader.end!.verdict === 'torn';
+          break;
+        }
+        found = { file: this.#path, offset: at, isTied: false, skippedBytes: at - reader.offset };
         this.searches.push(found);
         tally.skippedBytes += at - reader.offset;
         reader = new SegmentReader(source, { offset: at, window: reader.window });
