@@ -422,7 +422,8 @@ function placeEnd(
   // The free pages of a restored database hold the roots of the cluster before, with their higher indexes.
   const isRenumbered = (historyEnd.index ?? 0) > wal.lastIndex && last.revision === historyEnd.revision;
   if (historyEnd.index !== undefined && !isContradicted && !isOvertaken && !isRenumbered) return historyEnd;
-  const isContinued = wal.lastIndex - last.index >= historyEnd.revision - last.revision;
+  const isContinued =
+    wal.reach({ ...last, term: undefined }) - last.index >= historyEnd.revision - last.revision;
   return isContinued ? { ...last, isOpenEnded: false } : { ...historyEnd, index: undefined };
 }
 

@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { verify } from '../../../src/check/verify.ts';
+import { readMetas } from '../../../src/format/bolt/meta.ts';
+import { receivedName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
+import { appendTo } from '../../support/member-copy.ts';
 import { liveAt, readLost, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { SimulatedMember, UNSYNCED_DISK } from '../../support/simulated-member.ts';
@@ -69,4 +73,20 @@ test('repairs a stale overflow page from the first write of a purged WAL', async
   const dataDir = await member.directory({ database, firstIndex: 4 });
   assert.equal((await verify(dataDir)).verdict, 'DAMAGED');
   await assertSaves(t, member, dataDir, 'large');
+});
+
+test('keeps the records of a damaged database from the leader, which the WAL does not reach', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a', 'first'), put('b', 'second'));
+  const dataDir = await member.directory();
+  for (let i = 0; i < KEY_COUNT; i++) member.apply(put(`k${i}`, valueOf(`${i}`)));
+  await member.sendSnapshot(dataDir, { isPending: true });
+  const bytes = await member.commit();
+  const { root } = readMetas(new MemorySource(bytes)).live;
+  writeFileSync(
+    join(dataDir, 'member', 'snap', receivedName(member.lastIndex)),
+    bytes.fill(0, root * PAGE_SIZE, (root + 1) * PAGE_SIZE),
+  );
+  appendTo(dataDir, (writer) => writer.entry(member.append(new Uint8Array())));
+  await assertSaves(t, member, dataDir, 'k30');
 });
