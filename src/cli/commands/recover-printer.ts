@@ -26,6 +26,7 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
     const requests = Array.from(replay.counts, ([what, count]) => `${count} ${what}`).join(', ');
     text += line('WAL', `entries ${replay.from + 1} to ${replay.to}: ${requests}`);
   }
+  if (report.sources.length === 0) text += line('records', 'none, so the result has no keys');
   for (const [i, { path, by, recordCount }] of report.sources.entries()) {
     const how = by === 'page scan' ? ', found by the page scan' : '';
     text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
