@@ -156,11 +156,13 @@ export class EffectiveWal {
     const skippedBytes = this.reader.searches.reduce((sum, search) => sum + search.skippedBytes, 0);
     for (const [i, { found, firstIndex, lastIndex }] of [...spans.entries()].reverse()) {
       if (!found || found.isTied) continue;
-      const next = spans.slice(i + 1).find(isCertainSpan);
-      const followsEarlier = spans.slice(0, i).every((span) => span.lastIndex < firstIndex);
-      const isInOrder = followsEarlier && lastIndex < (next?.firstIndex ?? 0);
-      // A raft snapshot from the leader skips indexes without any bytes.
-      const mayBeSkipped = next?.firstIndex === this.#receivedIndex + 1;
+      const [earlier, later] = [spans.slice(0, i), spans.slice(i + 1)];
+      const isInOrder =
+        earlier.every((span) => span.lastIndex < firstIndex) &&
+        later.every((span) => lastIndex < span.firstIndex);
+      // A raft snapshot from the leader skips indexes without any bytes, and so does a missing segment.
+      const next = later.find(isCertainSpan);
+      const mayBeSkipped = next?.found?.file !== found.file || next.firstIndex === this.#receivedIndex + 1;
       found.isTied =
         isInOrder && !mayBeSkipped && (lastIndex - firstIndex + 1) * REQUEST_FRAME_SIZE_MIN > skippedBytes;
     }

@@ -17,9 +17,9 @@ import { type WalSnapshot, walSnapshot as snapshotMessage } from '../proto/walpb
 import { quickEntry } from './entry.ts';
 import { FRAME_WORD_SIZE, RECORD_TYPE } from './layout.ts';
 import { gapError, parseSegmentName, type SegmentName, sequenceGap } from './name.ts';
-import { endByContent, findFrame } from './resync.ts';
-import { isBrokenEnd, SegmentTally, tornEnd } from './segment-tally.ts';
-import { type SegmentEnd, SegmentReader, type WalRecord } from './segment.ts';
+import { endByContent, endsAtCut, findFrame } from './resync.ts';
+import { isBrokenEnd, SegmentTally } from './segment-tally.ts';
+import { endAt, type SegmentEnd, SegmentReader, type WalRecord } from './segment.ts';
 
 /** A segment that can be opened. */
 export interface Segment extends SegmentName {
@@ -78,7 +78,10 @@ export interface SegmentSummary {
 
 /** A frame that a search has found. It may lie inside a value, because any client can store bytes like a record. */
 export interface FoundFrame extends Position {
-  /** Whether the frames from here are proven to lie outside of a value, as those that lead to the end of the segment. */
+  /**
+   * Whether the frames from here are proven to lie outside of a value, because their CRCs cover all bytes up to the end of the
+   * data. The header of a request follows its value, and the client does not know it.
+   */
   isTied: boolean;
   /** Number of unreadable bytes before the frame. */
   skippedBytes: number;
@@ -175,7 +178,12 @@ export class WalReader {
   *#segment(source: Source, crc: number, isLast: boolean): Generator<WalEvent, number> {
     const tally = new SegmentTally(source.size);
     let reader = new SegmentReader(source, { crc, window: this.window });
+    const { readsPastTear } = this.#options;
     let found: FoundFrame | undefined;
+    let isVerified = false;
+    // After a search, the length of a damaged frame may be forged, and lead from a value to the real records.
+    const readerAt = (start: { offset: number; crc?: number }): SegmentReader =>
+      new SegmentReader(source, { ...start, window: reader.window, isStrict: found && readsPastTear });
     for (;;) {
       const before = reader.crc;
       const { offset } = reader;
@@ -183,9 +191,8 @@ export class WalReader {
       const isBroken = record ? record.fault !== undefined : isBrokenEnd(reader.end!);
       // A damaged length can reach into the preallocated zeros, and then looks like a torn write.
       const tear = isBroken && isLast ? tearAt(record, reader.end) : undefined;
-      const { readsPastTear } = this.#options;
       const trueEnd = tear || (isBroken && readsPastTear) ? endByContent(source, offset, before) : undefined;
-      if (trueEnd !== undefined && (readsPastTear || trueEnd < source.size)) {
+      if (trueEnd && (readsPastTear || trueEnd.offset < source.size)) {
         if (readsPastTear)
           this.#damage('wal.record.length', 'the length of a record is damaged', {
             file: this.#path,
@@ -195,30 +202,31 @@ export class WalReader {
           this.#breakOff(tally, tear!, before, isLast);
           tally.intactAfter++;
         }
-        tally.skippedBytes += trueEnd - offset;
-        reader = new SegmentReader(source, { offset: trueEnd, window: reader.window });
+        tally.skippedBytes += trueEnd.offset - offset;
+        reader = readerAt(trueEnd);
         continue;
       }
       if (!record) {
         if (!isBroken) {
-          if (found) found.isTied = true;
+          if (found) found.isTied = isVerified;
           break;
         }
         this.#breakOff(tally, reader.end!, before, isLast);
         const isSearched = tally.isCut || this.#options.findings !== undefined;
         const at = isSearched ? findFrame(source, reader.offset + FRAME_WORD_SIZE) : undefined;
         if (at === undefined) {
-          if (found) found.isTied = reader.end!.verdict === 'torn';
+          if (found) found.isTied = isLast && endsAtCut(source, reader.offset);
           break;
         }
         found = { file: this.#path, offset: at, isTied: false, skippedBytes: at - reader.offset };
         this.searches.push(found);
         tally.skippedBytes += at - reader.offset;
-        reader = new SegmentReader(source, { offset: at, window: reader.window });
+        reader = readerAt({ offset: at });
         continue;
       }
       tally.recordCount++;
-      if (tally.isCut && !record.fault && this.#options.readsPastTear) this.#resume(tally);
+      isVerified = record.isVerified;
+      if (tally.isCut && !record.fault && readsPastTear) this.#resume(tally);
       if (this.#options.hasRecords) {
         const at = { file: this.#path, offset: record.offset };
         yield { kind: 'record', record, isCutOff: tally.isCut, at };
@@ -226,7 +234,7 @@ export class WalReader {
       if (tally.isCut) {
         if (!record.fault) tally.intactAfter++;
       } else if (record.fault?.hasZeroSector && isLast) {
-        this.#breakOff(tally, tornEnd(record.offset, record.fault.message), before, isLast);
+        this.#breakOff(tally, endAt(record), before, isLast);
       } else {
         const event = this.#record(record);
         if (this.#truncate) yield this.#truncate;
@@ -410,7 +418,7 @@ export function highestIndex(snapshots: readonly WalSnapshot[]): number {
 
 /** Returns the tear that a server sees in a broken frame whose length was written. */
 function tearAt(record: WalRecord | undefined, end: SegmentEnd | undefined): SegmentEnd | undefined {
-  if (record) return record.fault!.hasZeroSector ? tornEnd(record.offset, record.fault!.message) : undefined;
+  if (record) return record.fault!.hasZeroSector ? endAt(record) : undefined;
   return end!.isTruncated ? end : undefined;
 }
 

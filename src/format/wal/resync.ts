@@ -6,7 +6,7 @@ import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { Cursor } from '../../bytes/memory/cursor.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { decodeFrame, FRAME_WORD_SIZE, RECORD_SIZE_MAX, RECORD_TYPE } from './layout.ts';
+import { decodeFrame, FRAME_WORD_SIZE, RECORD_SIZE_MAX, RECORD_TYPE, SECTOR_SIZE } from './layout.ts';
 import { SegmentReader } from './segment.ts';
 
 const CHUNK_SIZE = 1 << 20;
@@ -55,10 +55,29 @@ function isFrame(source: Source, offset: number): boolean {
 }
 
 /**
- * Returns the end of the frame at `offset`, if only its length word is damaged. The record states its own length, and
- * its CRC must continue the chain at `crc`. No search is then needed, which could stop inside a value.
+ * Returns whether the data after `from` stops at a sector boundary or at the end of the file. A fault of the disk cuts it off
+ * there, whereas a whole record ends anywhere.
  */
-export function endByContent(source: Source, offset: number, crc: number): number | undefined {
+export function endsAtCut(source: Source, from: number): boolean {
+  for (let end = source.size; end > from; end -= CHUNK_SIZE) {
+    const start = Math.max(from, end - CHUNK_SIZE);
+    const chunk = readAt(source, start, end - start);
+    if (Buffer.compare(chunk, Buffer.alloc(chunk.length)) === 0) continue;
+    const dataEnd = start + chunk.findLastIndex((byte) => byte !== 0) + 1;
+    return dataEnd % SECTOR_SIZE === 0 || source.size - dataEnd < FRAME_WORD_SIZE;
+  }
+  return false;
+}
+
+/**
+ * Returns the end and the CRC of the frame at `offset`, if only its length word is damaged. The record states its own
+ * length, and its CRC must continue the chain at `crc`. No search is then needed, which could stop inside a value.
+ */
+export function endByContent(
+  source: Source,
+  offset: number,
+  crc: number,
+): { offset: number; crc: number } | undefined {
   const start = offset + FRAME_WORD_SIZE;
   if (start >= source.size) return undefined;
   try {
@@ -67,8 +86,8 @@ export function endByContent(source: Source, offset: number, crc: number): numbe
     const dataStart = start + head.at;
     const isRecord = typeTag === 0x08 && crcTag === 0x10 && dataTag === 0x1a;
     if (!isRecord || length! > Math.min(RECORD_SIZE_MAX, source.size - dataStart)) return undefined;
-    const isChained = crc32c(readAt(source, dataStart, length!), crc) === stored;
-    return isChained ? Math.min(source.size, Math.ceil((dataStart + length!) / 8) * 8) : undefined;
+    if (crc32c(readAt(source, dataStart, length!), crc) !== stored) return undefined;
+    return { offset: Math.min(source.size, Math.ceil((dataStart + length!) / 8) * 8), crc: stored };
   } catch (error) {
     return ignoreDamage(error);
   }

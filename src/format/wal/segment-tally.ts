@@ -21,9 +21,3 @@ export class SegmentTally {
 export function isBrokenEnd({ verdict }: SegmentEnd): boolean {
   return verdict === 'torn' || verdict === 'corrupt';
 }
-
-/** Returns the end of a segment at a record that has an unwritten sector. */
-export function tornEnd(offset: number, reason: string): SegmentEnd {
-  const message = `a sector of the record was never written: ${reason}`;
-  return { verdict: 'torn', offset, code: 'wal.torn', message };
-}

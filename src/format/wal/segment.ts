@@ -57,10 +57,12 @@ export interface SegmentEnd {
 }
 
 interface SegmentOptions {
-  /** CRC at the end of the previous segment; 0 for the first segment that is read. */
+  /** The running CRC before the first frame; 0 for the first segment that is read. */
   crc?: number;
-  /** Offset of the first frame to read. The CRC of that record is accepted as stored. */
+  /** Offset of the first frame to read. Without `crc`, the CRC of that record is accepted as stored. */
   offset?: number;
+  /** Ends the segment at the first frame with bytes that no valid CRC covers, instead of following its length. */
+  isStrict?: boolean | undefined;
   windowBytes?: number;
   /** Read buffer to reuse. */
   window?: Uint8Array | undefined;
@@ -75,6 +77,7 @@ const NOTHING = new Uint8Array();
 export class SegmentReader {
   readonly #source: Source;
   readonly #isCrcSkipped: boolean;
+  readonly #isStrict: boolean;
   #window: Uint8Array;
   #view: DataView;
   /** File offset of the window, and the number of valid bytes in it. */
@@ -95,9 +98,10 @@ export class SegmentReader {
 
   constructor(source: Source, options: SegmentOptions = {}) {
     this.#isCrcSkipped = options.isCrcSkipped ?? false;
+    this.#isStrict = options.isStrict ?? false;
     this.#source = source;
     this.offset = options.offset ?? 0;
-    this.#isChainKnown = options.offset === undefined;
+    this.#isChainKnown = options.offset === undefined || options.crc !== undefined;
     this.#window = options.window ?? new Uint8Array(options.windowBytes ?? WINDOW_SIZE);
     this.#view = new DataView(this.#window.buffer);
     this.crc = options.crc ?? 0;
@@ -135,6 +139,7 @@ export class SegmentReader {
     if (!this.#isCrcSkipped) this.#verify(found);
     if (found.fault)
       found.fault.hasZeroSector = hasZeroSector(this.#window.subarray(start, at + size), offset + 8);
+    if (this.#isStrict && !isCoveredByCrc(found)) return this.#finish(endAt(found));
     this.offset = offset + size;
     return found;
   }
@@ -280,6 +285,20 @@ function recordAt(
   dataOffset: number,
 ): WalRecord {
   return { offset, size: 0, type, crc, data, dataOffset, isPaddingClean: true, isVerified: true };
+}
+
+/** Returns whether the frame is valid, and ends in data and padding. The CRC covers only the data. */
+function isCoveredByCrc({ fault, type, data, dataOffset, offset, size, isPaddingClean }: WalRecord): boolean {
+  const endsInData = data.length > 0 && offset + size - dataOffset - data.length < FRAME_WORD_SIZE;
+  return !fault && type !== RECORD_TYPE.crc && endsInData && isPaddingClean;
+}
+
+/** Returns the end of a segment at a record that is not used. With an unwritten sector, that is a torn write. */
+export function endAt({ offset, fault }: WalRecord): SegmentEnd {
+  const { code = 'wal.record.malformed', message = 'no CRC covers the end of the record' } = fault ?? {};
+  if (!fault?.hasZeroSector) return { verdict: 'corrupt', offset, code, message };
+  const reason = `a sector of the record was never written: ${message}`;
+  return { verdict: 'torn', offset, code: 'wal.torn', message: reason };
 }
 
 function crcFault(stored: number, computed: number): RecordFault {
