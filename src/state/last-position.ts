@@ -1,8 +1,7 @@
 /** Finds how far a damaged database had got, from all of its pages. */
 import type { Source } from '../bytes/disk/source.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { ELEMENT_SIZE, HEADER_SIZE } from '../format/bolt/layout.ts';
-import { eachPage, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
+import { eachPage, isReadableLeaf, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
 import type { Page } from '../format/bolt/page.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
@@ -17,7 +16,10 @@ export interface LastPosition {
 
 const INDEX_KEY = Buffer.from('consistent_index');
 
-/** Reads every page once. Free pages count too, so the result can belong to a commit that never finished. */
+/**
+ * Reads every page once, and returns an upper bound. Free pages count too, so the result can belong to a commit that never
+ * finished. So do overflow pages, because a stale leaf can claim pages that were reused.
+ */
 export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
   const last = { revision: 0, index: 0 };
   const record = new RecordView();
@@ -55,11 +57,6 @@ export async function scanPuts(
       isWanted = visit({ key: page.key(i), value: bytes.subarray(valueStart, valueEnd) }, record.main);
     }
   });
-}
-
-function isReadableLeaf(page: Page): boolean {
-  const hasRoom = HEADER_SIZE + page.count * ELEMENT_SIZE <= page.size;
-  return page.selfId === page.id && page.isLeaf && page.count > 0 && hasRoom;
 }
 
 /** A revision counts only if its value or its predecessor confirms it, or if its value is in other pages. */

@@ -2,9 +2,13 @@
  * Searches the free pages for the writes that follow the newest revision. These entries have usually failed. But a stale
  * page can lose a write together with the key that its guard compares, and only the record then shows that it succeeded.
  */
-import { ELEMENT_SIZE, HEADER_SIZE } from '../../format/bolt/layout.ts';
 import { readMetas } from '../../format/bolt/meta.ts';
-import { eachPage, type PagedFile, withOverflow } from '../../format/bolt/page-scan.ts';
+import {
+  eachPageOutsideValues,
+  isReadableLeaf,
+  type PagedFile,
+  withOverflow,
+} from '../../format/bolt/page-scan.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -56,15 +60,12 @@ function firstWithoutRevision({ wal, entries, revisions, revision }: AlignmentIn
   return first;
 }
 
-/** Returns a record of the revision from any leaf. Overflow pages are skipped, because a value can look like a leaf. */
+/** Returns a record of the revision from any leaf. */
 async function scanFirstChange(revision: number, file: PagedFile): Promise<StoredChange | undefined> {
   const record = new RecordView();
   let found: StoredChange | undefined;
-  let nextId = 0;
-  await eachPage(file, undefined, (head) => {
-    if (found || head.id < nextId || head.selfId !== head.id || !head.isLeaf || head.count === 0) return;
-    nextId = head.id + head.overflow + 1;
-    if (HEADER_SIZE + head.count * ELEMENT_SIZE > head.size) return;
+  await eachPageOutsideValues(file, undefined, (head) => {
+    if (found || !isReadableLeaf(head)) return;
     const leaf = withOverflow(head, head.count, file);
     for (let i = 0; !found && i < leaf.count; i++) {
       if (record.decodeRevision(leaf.bytes, leaf.keyStart(i), leaf.keySize(i))) return;

@@ -70,16 +70,45 @@ export async function eachPage(
   }
 }
 
-/** Returns the page with the overflow pages that its elements need, as far as the file has them. */
-export function withOverflow(page: Page, count: number, { source, pageSize }: PagedFile): Page {
+/** Like `eachPage`, but skips the overflow pages of a leaf. They hold a value, which a client can make look like any page. */
+export async function eachPageOutsideValues(
+  file: PagedFile,
+  skipped: Uint8Array | undefined,
+  visit: (page: Page) => void,
+): Promise<void> {
+  let nextId = 0;
+  await eachPage(file, skipped, (page) => {
+    if (page.id < nextId) return;
+    if (isReadableLeaf(page) && isSizeCertain(page, page.count, file)) nextId = page.id + page.overflow + 1;
+    visit(page);
+  });
+}
+
+/** Returns whether the page has the header of a leaf, and holds all of its element headers. */
+export function isReadableLeaf(page: Page): boolean {
+  const hasRoom = HEADER_SIZE + page.count * ELEMENT_SIZE <= page.size;
+  return page.selfId === page.id && page.isLeaf && page.count > 0 && hasRoom;
+}
+
+/** Returns the number of pages that the first `count` elements of a leaf need. */
+function pagesNeeded(page: Page, count: number, { pageSize }: PagedFile): number {
   const last = Math.min(count, Math.floor((page.size - HEADER_SIZE) / ELEMENT_SIZE)) - 1;
-  const elementsEnd = page.keyStart(last) - page.start + page.keySize(last) + page.valueSize(last);
-  const wanted = Math.max(Math.ceil(elementsEnd / pageSize), page.overflow + 1) * pageSize;
+  return Math.ceil((page.keyStart(last) - page.start + page.keySize(last) + page.valueSize(last)) / pageSize);
+}
+
+/** Returns whether the header and the elements of a leaf agree on its size. */
+function isSizeCertain(page: Page, count: number, file: PagedFile): boolean {
+  return pagesNeeded(page, count, file) === page.overflow + 1;
+}
+
+/** Returns the page with the overflow pages that its elements need, as far as the file has them. */
+export function withOverflow(page: Page, count: number, file: PagedFile): Page {
+  const { source, pageSize } = file;
+  const wanted = Math.max(pagesNeeded(page, count, file), page.overflow + 1) * pageSize;
   if (wanted <= pageSize) return page;
   // A damaged size must not cause a huge read. The next page header ends the leaf anyway.
   const sizeMax = Math.min(wanted, source.size - page.offset, LONG_PAGE_SIZE_MAX);
-  const isSizeCertain = Math.ceil(elementsEnd / pageSize) === page.overflow + 1;
-  let size = isSizeCertain ? sizeMax : pageSize;
+  let size = isSizeCertain(page, count, file) ? sizeMax : pageSize;
   while (size + HEADER_SIZE <= sizeMax && !isPageStart(source, page.offset + size, pageSize))
     size += pageSize;
   size = Math.min(size, sizeMax);

@@ -2,7 +2,12 @@
 import { ignoreDamage } from '../../errors.ts';
 import { ELEMENT_SIZE, HEADER_SIZE, MAGIC } from '../../format/bolt/layout.ts';
 import { withMeta } from '../../format/bolt/meta.ts';
-import { eachPage, type PagedFile, withOverflow } from '../../format/bolt/page-scan.ts';
+import {
+  eachPage,
+  eachPageOutsideValues,
+  type PagedFile,
+  withOverflow,
+} from '../../format/bolt/page-scan.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { REVISION_SIZE, TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
@@ -17,7 +22,7 @@ const FIRST_BUCKET = Buffer.from(BUCKETS[0]);
 export async function scanRoots(file: PagedFile): Promise<StateTree[]> {
   const { source, pageSize, pacer } = file;
   const roots: number[] = [];
-  await eachPage(file, undefined, (page) => {
+  await eachPageOutsideValues(file, undefined, (page) => {
     const isNode = page.selfId === page.id && (page.isLeaf || page.isBranch) && page.count > 0;
     if (isNode && FIRST_BUCKET.equals(page.isLeaf ? page.key(0) : page.branchKey(0))) roots.push(page.id);
   });
@@ -58,7 +63,7 @@ export async function scanRecords(
 ): Promise<FoundRecord[]> {
   const reader = new LeafReader(origin);
   const found: FoundRecord[] = [];
-  await eachPage(file, skipped, (page) => {
+  await eachPageOutsideValues(file, skipped, (page) => {
     const count = countElements(page);
     if (count === 0 || reader.isBelow(page, count, settledRevision)) return;
     const leaf = withOverflow(page, count, file);
