@@ -53,6 +53,11 @@ for (const [name, [records, effective]] of Object.entries(CASES)) {
   });
 }
 
+test('takes only a first snapshot of term 1 for a restore', async (t) => {
+  assert.equal((await scan(t, 's1@1 c1@1 2@2')).isRestored, true);
+  assert.equal((await scan(t, 's9@3 c9@3 10@3')).isRestored, false);
+});
+
 test('rejects a gap that no snapshot explains', async (t) => {
   await assert.rejects(scan(t, '1@2 s9@3 c9@3 11@3'), { code: 'wal.entry.gap' });
 });
