@@ -3,9 +3,9 @@
  * written was the same before the entry, and so decides the guards on its key.
  */
 import { compareBytes } from '../../bytes/memory/order.ts';
-import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp } from '../../format/proto/rpcpb.ts';
+import { type Compare, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { holdsFor } from '../../store/apply/txn.ts';
-import { flatten } from './writes.ts';
+import { expectedRevisionOf, flatten } from './writes.ts';
 
 /** The facts that the database shows about the time of one entry. */
 export interface LaterState {
@@ -46,11 +46,7 @@ export function recordBefore(key: Uint8Array, request: RequestOp, state: LaterSt
   if (!record || !flatten(request).some(isPut)) return record;
   // A client cannot name the mod revision that its own put will get.
   const namesRevision = (guard: Compare): boolean =>
-    guard.target === COMPARE_TARGET.mod &&
-    guard.result === COMPARE_RESULT.equal &&
-    guard.rangeEnd.length === 0 &&
-    compareBytes(guard.key, key) === 0 &&
-    holdsFor(guard, record);
+    expectedRevisionOf(guard) !== undefined && compareBytes(guard.key, key) === 0 && holdsFor(guard, record);
   const { compare = [], failure = [] } = request.requestTxn ?? {};
   return compare.some(namesRevision) && !failure.flatMap(flatten).some(isPut) ? record : undefined;
 }

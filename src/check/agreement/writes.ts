@@ -130,6 +130,12 @@ export function isDistinctive({ requestPut, requestTxn }: RequestOp): boolean {
   return requestTxn.compare.some(({ modRevision = 0n }) => modRevision > 0n);
 }
 
+/** Returns the mod revision that a compare-and-swap expects for its key. Returns undefined for any other guard. */
+export function expectedRevisionOf({ target, result, rangeEnd, modRevision }: Compare): number | undefined {
+  const isSwap = target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal && rangeEnd.length === 0;
+  return isSwap ? Number(modRevision ?? 0n) : undefined;
+}
+
 /** Returns the part of a stored change that differs from a put, or undefined if the put produces it. */
 export function differingPart(put: PutRequest, change: StoredChange): 'key' | 'value' | 'lease' | undefined {
   const { bytes, keyStart, keyEnd, valueStart, valueEnd, isTombstone } = change;

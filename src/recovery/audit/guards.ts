@@ -4,9 +4,8 @@
  * has the record under a damaged key. A second one is proof, unless a guard in between confirms the numbering.
  */
 import { compareBytes } from '../../bytes/memory/order.ts';
-import { damageBetween } from '../../check/agreement/writes.ts';
+import { damageBetween, expectedRevisionOf } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { PlacedState } from '../../state/comparison.ts';
 import { requestIn, rowsAt } from '../../state/shared-history.ts';
@@ -43,11 +42,11 @@ export class GuardCheck {
   add(entry: WalEntry, keys: MvccStore, rows: BackendView): void {
     const { index } = entry;
     const revisionMax = this.#source.revision + index - this.#source.index - 1;
-    for (const { target, result, key, rangeEnd, modRevision } of requestIn(entry)?.txn?.compare ?? []) {
-      const named = Number(modRevision ?? 0n);
-      const isEquality = target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal;
+    for (const guard of requestIn(entry)?.txn?.compare ?? []) {
+      const { key } = guard;
+      const named = expectedRevisionOf(guard) ?? 0;
       // No record has revision 1, and each entry adds at most one revision.
-      if (!isEquality || rangeEnd.length > 0 || named <= 1 || named > revisionMax) continue;
+      if (named <= 1 || named > revisionMax) continue;
       const stored = keys.heads({ key, end: undefined })[0]?.modRevision;
       if (stored === named) this.impossible = this.impossible.filter(({ revision }) => revision >= named);
       if (named <= (stored ?? 0)) continue;

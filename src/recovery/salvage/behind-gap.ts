@@ -8,16 +8,11 @@
  */
 import { latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { countWrites, flatten, writeOf } from '../../check/agreement/writes.ts';
+import { countWrites, expectedRevisionOf, flatten, writeOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
-import {
-  type Compare,
-  COMPARE_RESULT,
-  COMPARE_TARGET,
-  internalRaftRequest,
-} from '../../format/proto/rpcpb.ts';
+import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
 import { voterIdsOf } from '../../member/membership.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
@@ -181,9 +176,8 @@ class Guards {
   }
 
   translate(guard: Compare, index: number): Compare {
-    const { target, result, key, rangeEnd, modRevision } = guard;
-    const seen = Number(modRevision ?? 0n);
-    if (target !== COMPARE_TARGET.mod || result !== COMPARE_RESULT.equal || rangeEnd.length > 0) return guard;
+    const { key } = guard;
+    const seen = expectedRevisionOf(guard) ?? 0;
     if (seen <= this.#exactRevision || seen > this.#revisionMax(index)) return guard;
     const stored = this.#keys.heads({ key, end: undefined })[0]?.modRevision;
     if (seen < (stored ?? this.deletions.get(latin1(key)) ?? 0)) return guard;

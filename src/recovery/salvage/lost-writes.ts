@@ -3,14 +3,14 @@
  * behind a gap. The last write of a key is taken if it can have a lost revision, and no record of the key is as new.
  */
 import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
-import { damageBetween, flatten, hasReplacedSectors } from '../../check/agreement/writes.ts';
-import { keyValue } from '../../format/proto/mvccpb.ts';
 import {
-  type Compare,
-  COMPARE_RESULT,
-  COMPARE_TARGET,
-  internalRaftRequest,
-} from '../../format/proto/rpcpb.ts';
+  damageBetween,
+  expectedRevisionOf,
+  flatten,
+  hasReplacedSectors,
+} from '../../check/agreement/writes.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import { includesRevision, type RevisionRange } from '../../state/ranges.ts';
 import type { Anchor } from '../../state/rebuild/anchors.ts';
@@ -130,11 +130,9 @@ export function withLostGuards(entry: WalEntry, { keys, lost, unknown }: Repaire
   const request = lost.length + unknown.length > 0 ? requestIn(entry) : undefined;
   if (!request?.txn) return entry;
   const translate = (guard: Compare): Compare => {
-    const { target, result, key, rangeEnd } = guard;
-    const seen = Number(guard.modRevision ?? 0n);
-    if (target !== COMPARE_TARGET.mod || result !== COMPARE_RESULT.equal || rangeEnd.length > 0) return guard;
+    const seen = expectedRevisionOf(guard) ?? 0;
     if (!includesRevision(lost, seen) && !includesRevision(unknown, seen)) return guard;
-    const id = keys.find(key);
+    const id = keys.find(guard.key);
     const isLive = id !== -1 && keys.seek(id);
     const hasLaterRecord = id !== -1 && keys.main > seen && !(isLive && keys.sub >= ESTIMATED_SUB);
     return hasLaterRecord ? guard : { ...guard, modRevision: BigInt(isLive ? keys.main : 0) };

@@ -4,15 +4,9 @@
  * the state may lack keys, so the caller must confirm the result.
  */
 import { latin1 } from '../../bytes/memory/order.ts';
-import { flatten, writeOf } from '../../check/agreement/writes.ts';
+import { expectedRevisionOf, flatten, writeOf } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
-import {
-  type Compare,
-  COMPARE_RESULT,
-  COMPARE_TARGET,
-  type InternalRaftRequest,
-  type RequestOp,
-} from '../../format/proto/rpcpb.ts';
+import { type Compare, type InternalRaftRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { withoutReads } from '../../store/apply/replay-rules.ts';
 import { applyTxn } from '../../store/apply/txn.ts';
 import { type BackendView, type Pair } from '../../store/backend/backend.ts';
@@ -182,10 +176,10 @@ export class SpeculativeReplay {
    * Assumes that a compare-and-swap is right about the mod revision of its key, if that record may be missing. The
    * client has read this revision, so the key was written then.
    */
-  #assume({ key, rangeEnd, target, result, modRevision = 0n }: Compare): void {
-    const main = Number(modRevision);
-    const isSwap = target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal && rangeEnd.length === 0;
-    if (!isSwap || main <= 1 || main > this.revision || !this.#base.isIncomplete(main)) return;
+  #assume(guard: Compare): void {
+    const { key } = guard;
+    const main = expectedRevisionOf(guard) ?? 0;
+    if (main <= 1 || main > this.revision || !this.#base.isIncomplete(main)) return;
     const id = this.#keys.find(key);
     if (id !== -1) this.#keys.seek(id);
     if (id !== -1 && this.#keys.main >= main) return;
