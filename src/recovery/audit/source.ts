@@ -17,7 +17,7 @@ import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
-import { type Replay, replayEntries } from '../../member/replay.ts';
+import { type RejectedEntry, type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
 import type { Applier } from '../../store/apply/applier.ts';
@@ -35,7 +35,13 @@ import { knownVersion, type Version } from '../../store/versions.ts';
 import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf } from './case.ts';
 import { findReapplied } from './early-rows.ts';
 import { GuardCheck } from './guards.ts';
-import { ACCESS_BUCKETS, findDifferentRow, type PlacedState, placeState } from '../../state/comparison.ts';
+import {
+  ACCESS_BUCKETS,
+  findConflictingKeys,
+  findDifferentRow,
+  type PlacedState,
+  placeState,
+} from '../../state/comparison.ts';
 import { type DatabaseWitness, findDamage, isCopy, type WalWitness } from './witnesses.ts';
 
 /** The state that the result is derived from. */
@@ -53,6 +59,7 @@ export interface EntryLink extends EntryRange {
 /** Number of common writes that tie a backup to the WAL of a restored member. */
 const COMMON_WRITES_MIN = 16;
 export const EMPTY_NAME = 'an empty database';
+const KEY_REQUESTS: ReadonlyArray<RejectedEntry['what']> = ['put', 'deleteRange', 'txn', 'compaction'];
 const COMPARED_BUCKETS = ['key', 'members', ...ACCESS_BUCKETS] as const;
 
 /** Returns the source if the result follows from it. Otherwise records a loss. */
@@ -394,7 +401,7 @@ async function replayAndCompare(
   let replayed = await replayLinks(links, source, audit, { guards });
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
-  if (first && (await isRejectionConfirmed(source, audit)))
+  if (first && (await isOutcomeShown(source, audit)))
     replayed = await replayLinks(links, source, audit, { keepsTxnReads: true });
   else if (first) {
     const count = plural(more.length + 1, 'request');
@@ -466,13 +473,27 @@ export function* linkedEntries(links: readonly EntryLink[]): Generator<WalEntry>
   for (const link of links) yield* link.span.entries(link);
 }
 
-/** Returns whether an undamaged later database has the revision that results if every doubtful request is rejected. */
-async function isRejectionConfirmed(source: ProvenSource, audit: AuditCase): Promise<boolean> {
-  for (const { index, revision, schema, damage, origin } of audit.witnesses.databases) {
-    if (damage !== undefined || origin || index < audit.result.index) continue;
-    const links = linkEntries(source.index, { index, term: schema?.term }, audit);
-    if (links && (await replayLinks(links, source, audit, { keepsTxnReads: true }))?.revision === revision)
-      return true;
+/**
+ * Returns whether an undamaged database has the state that results if every failing read rejects its transaction, as its client
+ * saw. For any other doubtful request, the database must also show the rows of the result that the request can change.
+ */
+async function isOutcomeShown(source: ProvenSource, audit: AuditCase): Promise<boolean> {
+  const { witnesses, result, pacer, disk } = audit;
+  for (const { name, source: file, index, damage, origin } of witnesses.databases) {
+    if (damage !== undefined || origin || index < result.index) continue;
+    const shown = placeState(new BoltView(file), name);
+    const links = linkEntries(source.index, shown, audit);
+    const replayed = links && (await replayLinks(links, source, audit, { keepsTxnReads: true }));
+    if (replayed?.revision !== shown.revision) continue;
+    // Only the keys have a history, and only above the compaction.
+    const isVisible = ({ index: doubtful, what }: RejectedEntry): boolean =>
+      doubtful > result.index ||
+      index === result.index ||
+      (KEY_REQUESTS.includes(what) && shown.compactRevision <= result.revision);
+    if (![...replayed.ambiguous, ...replayed.disputed].every(isVisible)) continue;
+    const conflicts = await findConflictingKeys(placeState(replayed.rows, name), shown, { pacer, disk });
+    const difference = await findDifferentRow(replayed.rows, shown.rows, ACCESS_BUCKETS, pacer);
+    if (conflicts.size === 0 && difference === undefined) return true;
   }
   return false;
 }

@@ -189,7 +189,8 @@ test('does not dismiss a damaged backup whose keys the complete WAL has never wr
   assert.match(losses.map(({ message }) => message).join(), /backup.db are of another history/);
 });
 
-test('doubts a transaction of a user with a range that ends before it begins', async (t) => {
+/** Returns a member with authentication, and a transaction of its guest that some releases of etcd deny. */
+async function withDisputedTxn(t: TestContext): Promise<[SimulatedMember, Request]> {
   const member = await SimulatedMember.start(t);
   for (const name of ['root', 'guest'])
     member.apply(
@@ -199,14 +200,43 @@ test('doubts a transaction of a user with a range that ends before it begins', a
     );
   const perm = { key: text('a'), rangeEnd: text('z'), permType: PERMISSION_TYPE.readWrite };
   member.apply({ authRoleGrantPermission: { name: 'guest', perm } }, { authEnable: {} });
-  member.misapply({
-    header: { id: 1n, username: 'guest', authRevision: member.applier.users.revision },
-    txn: {
-      success: [{ requestPut: put('k').put }, { requestRange: { key: text('e'), rangeEnd: text('b') } }],
-    },
-  });
+  const header = { id: 1n, username: 'guest', authRevision: member.applier.users.revision };
+  const success = [{ requestPut: put('k').put }, { requestRange: { key: text('e'), rangeEnd: text('b') } }];
+  return [member, { header, txn: { success } }];
+}
+
+test('doubts a transaction of a user with a range that ends before it begins', async (t) => {
+  const [member, txn] = await withDisputedTxn(t);
+  member.misapply(txn);
   const dataDir = await member.directory();
   assert.deepEqual((await recover([dataDir], {}, plainContext())).losses, []);
   const { losses } = await recover([walPath(dataDir)], {}, plainContext());
   assert.match(losses[0]!.message, /a range that ends before it begins/);
+});
+
+describe('does not take the revision of a later database for the outcome', () => {
+  async function lossesUntil(member: SimulatedMember, revision: number): Promise<string> {
+    const { losses } = await recover([await member.directory()], { until: { revision } }, plainContext());
+    return losses.map(({ message }) => message).join();
+  }
+
+  test('of a request that makes no revision', async (t) => {
+    const member = await SimulatedMember.start(t, MEMBER, '3.5.0');
+    const perm = { key: text('b'), rangeEnd: text('a'), permType: PERMISSION_TYPE.read };
+    member.apply({ authRoleAdd: { name: 'role' } }, { authRoleGrantPermission: { name: 'role', perm } });
+    member.apply(...puts(5), { authRoleDelete: { role: 'role' } }, compact(6));
+    member.backend.delete('meta', text('storageVersion'));
+    assert.match(await lossesUntil(member, 4), /may have applied or rejected 1 request/);
+  });
+
+  test('of a transaction whose records are compacted', async (t) => {
+    const [member, txn] = await withDisputedTxn(t);
+    const asRoot = (request: Request): Request => ({
+      ...request,
+      header: { ...txn.header, username: 'root' },
+    });
+    member.misapply(txn);
+    member.apply(...[...puts(3), put('k', 'again'), compact(5)].map(asRoot));
+    assert.match(await lossesUntil(member, 2), /may have applied or rejected 1 request/);
+  });
 });
