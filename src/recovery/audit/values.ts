@@ -161,7 +161,10 @@ async function findAltered(
     if (put.ignoreValue) inherited.add(name);
     // The key of a put that cannot fail has no older record, even before the first anchor.
     const isCertain = !mayRefuse && write.op.requestPut === put && !canFail(write.op);
-    const before = anchors[partitionPoint(anchors, (anchor) => anchor.index < index) - 1]?.revision ?? 0;
+    const next = partitionPoint(anchors, (anchor) => anchor.index < index);
+    const { revision: before = 0, index: beforeIndex = -Infinity } = anchors[next - 1] ?? {};
+    // Each entry adds at most one revision.
+    const revisionMax = anchors[next]?.revision ?? before + index - beforeIndex;
     for (const record of shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? [])) {
       if (record.revision <= before) continue;
       const { key, value, lease, createRevision } = stored(record);
@@ -171,6 +174,7 @@ async function findAltered(
         isDistinctive &&
         (damageBetween(put.value, value) || hasStaleSector(put.value, value));
       if (isDamaged) resembling.add(name);
+      if (record.revision > revisionMax) continue;
       const isInSpan = (first < record.revision || isCertain) && record.revision <= last;
       const isPossible = fitsRecord(write, { lease, createRevision, modRevision: record.revision });
       const fits = isDistinctive && isPossible;

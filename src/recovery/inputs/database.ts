@@ -9,6 +9,7 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
 import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { kindOfPath } from '../../format/datadir.ts';
 import { assertUndamaged } from '../../state/base.ts';
 import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
 import { hasStaleRoot } from '../../state/stale-root.ts';
@@ -163,7 +164,8 @@ export class InputDatabase {
   /** A WAL that holds the last entry shows lost writes. Without one, only later records in other pages can. */
   async #findStaleEnd(pacer: Pacer): Promise<ToolError | undefined> {
     const { live } = this;
-    const wal = this.member?.wal?.wal;
+    // A database from the leader is a backup of a running member, whose free pages can hold later records.
+    const wal = kindOfPath(this.name) === 'received-database' ? undefined : this.member?.wal?.wal;
     if (wal && (await hasStaleRoot(this.lenient, wal, pacer)))
       return new CorruptError('agreement.lost-write', 'its previous commit has applied later entries');
     if (!live || !(wal ? (live.index ?? 0) > wal.lastIndex : endsBeforeCompaction(this.lenient)))

@@ -50,6 +50,16 @@ test('finds a stale sector in a value whose entry is the first of the WAL', asyn
   assert.equal(await verdictOf(await member.directory({ firstIndex: index })), 'PARTIAL');
 });
 
+test('does not compare a value with a similar put from before its revision', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3), put('counter', 'a long value with the number 4'), put('between'));
+  const dataDir = await member.directory();
+  member.apply(...puts(10), put('counter', 'a long value with the number 5'));
+  const backup = join(scratch(t), 'later.db');
+  writeFileSync(backup, await member.commit());
+  assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
+});
+
 test('does not take a flipped compaction mark for later writes', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(...puts(5), ...puts(5), compact(4), put('more'));
