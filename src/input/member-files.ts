@@ -4,6 +4,7 @@ import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError, UsageError } from '../errors.ts';
+import { containerOf } from '../format/archive/container.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { parseReceivedName, parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
@@ -51,7 +52,7 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   };
 }
 
-/** Returns the paths in a data directory that hold data which etcd never reads, such as `db.bak` and `member.old`. */
+/** Returns the paths in a data directory that may hold data which etcd never reads, such as `db.bak` and `member.old`. */
 export function listUnusedData(input: OpenedInput): string[] {
   const { databases, segments, walDir, snapDir } = listMemberFiles(input);
   if (input.isFile) return [];
@@ -60,17 +61,19 @@ export function listUnusedData(input: OpenedInput): string[] {
   const used = new Set([...folders, ...databases, ...files].map((path) => resolve(path)));
   const paths = folders.filter(isDirectory).flatMap((one) => listNames(one).map((name) => join(one, name)));
   return [...new Set(paths)].filter(
-    (path) => !used.has(resolve(path)) && kindOfPath(path) !== 'next-segment' && holdsData(path),
+    (path) => !used.has(resolve(path)) && kindOfPath(path) !== 'next-segment' && mayHoldData(path),
   );
 }
 
-/** Returns whether a file is a database or a segment, or a directory has files of etcd in its first levels. */
-export function holdsData(path: string, depth = SEARCH_DEPTH): boolean {
+/** Returns whether a file is a database, a segment or an archive, or a directory has such files in its first levels. */
+export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
   try {
-    if (isFile(path))
-      return isBackup(path) || parseSegmentName(basename(path)) !== undefined || isSegment(headOf(path));
+    if (isFile(path)) {
+      const isWal = parseSegmentName(basename(path)) !== undefined || isSegment(headOf(path));
+      return isWal || isBackup(path) || containerOf(path) !== undefined;
+    }
     const names = depth > 0 && isDirectory(path) ? listNames(path) : [];
-    return names.some((name) => MEMBER_PARTS.includes(name) || holdsData(join(path, name), depth - 1));
+    return names.some((name) => MEMBER_PARTS.includes(name) || mayHoldData(join(path, name), depth - 1));
   } catch (error) {
     if (error instanceof ToolError) return false;
     throw error;

@@ -11,7 +11,7 @@ import { type BackupList, backupsBesideWal, listBackups } from '../input/backup-
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import type { OpenedInput } from '../input/input.ts';
-import { holdsData, listMemberFiles } from '../input/member-files.ts';
+import { mayHoldData, listMemberFiles } from '../input/member-files.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
@@ -73,12 +73,13 @@ export async function recover(
   const unlisted = lists
     .flatMap((list) => list.skipped)
     .filter(({ path }) => !paths.some((one) => resolve(one) === resolve(path)));
-  const withData = unlisted.filter(({ path }) => holdsData(path));
+  const withData = unlisted.filter(({ path }) => mayHoldData(path));
   const skipped = unlisted
     .filter((one) => !withData.includes(one))
     .map(({ path, reason }) => `${path} is skipped: ${reason}`);
   const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
-  for (const { path } of withData) reasons.push(`${path} holds data of etcd, and must be passed on its own`);
+  for (const { path } of withData)
+    reasons.push(`${path} may hold data of etcd, and must be passed on its own`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
     inputs.push(await openDamagedInput(options.walDir, {}, context));
   return await inputs.reduce(

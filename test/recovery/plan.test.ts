@@ -12,6 +12,8 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { receivedName } from '../../src/format/snap/file.ts';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
@@ -512,7 +514,7 @@ test('does not claim the end beside a data directory that lies among the backups
   mkdirSync(join(folder, 'current', 'member'), { recursive: true });
   const { verdict, limits } = await run(t, [await member.directory(), folder]);
   assert.equal(verdict, 'CONSISTENT');
-  assert.match(limits.join(), /current holds data of etcd/);
+  assert.match(limits.join(), /current may hold data of etcd/);
 });
 
 test('doubts a backup with fewer entries than revisions that has another lease', async (t) => {
@@ -563,6 +565,29 @@ test('is not COMPLETE beside a backup that a folder holds under a skipped name',
     writeFileSync(join(folder, name), await backupOf(member));
     assert.equal((await run(t, [dataDir, folder])).verdict, 'CONSISTENT', name);
   }
+});
+
+test('is not COMPLETE beside an archive that is not read', async (t) => {
+  const member = await memberWith(t, ...puts(3));
+  for (const name of ['member/snap/db.gz', 'member.tar.gz', 'old/later.tgz']) {
+    const dataDir = await member.directory();
+    mkdirSync(dirname(join(dataDir, name)), { recursive: true });
+    writeFileSync(join(dataDir, name), gzipSync(await backupOf(member)));
+    assert.equal((await run(t, [dataDir])).verdict, 'CONSISTENT', name);
+  }
+});
+
+test('accepts a database from the leader whose free pages hold later records', async (t) => {
+  const member = await memberWith(t, ...puts(3));
+  const dataDir = await member.directory();
+  member.apply(...puts(200));
+  const [received, index] = [await member.commit(), member.lastIndex];
+  member.apply(put('later'));
+  const later = await member.commit();
+  received.copy(later, 0, 0, 2 * 4096);
+  writeFileSync(join(dataDir, 'member', 'snap', receivedName(index)), later);
+  const { verdict, revision } = await run(t, [dataDir]);
+  assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision - 1]);
 });
 
 test('names the damaged key that has replaced a missing one', async (t) => {

@@ -89,7 +89,7 @@ export class Witnesses implements Disposable {
       for (const path of sorted.flatMap(listUnusedData)) {
         if (holdsInput(path)) continue;
         if (holdsDatabase(path)) witnesses.unused.set(path, await readPosition(path, pacer));
-        else witnesses.unreadable.push(`${path} holds data of etcd, and must be passed on its own`);
+        else witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
       }
       return witnesses;
     } catch (error) {

@@ -60,7 +60,7 @@ test('is COMPLETE beside another member directory only if that is an input too',
   const old = join(dataDir, 'member.old');
   cpSync(join(later, 'member'), old, { recursive: true });
   assert.deepEqual((await plan(dataDir)).limits, [
-    `${old} holds data of etcd, and must be passed on its own`,
+    `${old} may hold data of etcd, and must be passed on its own`,
   ]);
   assert.equal((await plan(dataDir, old)).verdict, 'COMPLETE');
 });
