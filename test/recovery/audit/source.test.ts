@@ -15,7 +15,7 @@ import { grant, put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
-import { compact, puts } from '../../support/workloads.ts';
+import { compact, puts, swap } from '../../support/workloads.ts';
 
 function change(member: SimulatedMember, fields: Parameters<typeof confChange.encode>[0]): void {
   member.applier.apply(member.append(confChange.encode(fields), ENTRY_TYPE.confChange));
@@ -236,7 +236,7 @@ describe('does not take the revision of a later database for the outcome', () =>
       header: { ...txn.header, username: 'root' },
     });
     member.misapply(txn);
-    member.apply(...[...puts(3), put('k', 'again'), compact(5)].map(asRoot));
+    member.apply(...[swap('k', 'other', 0), ...puts(2), put('k', 'again'), compact(5)].map(asRoot));
     assert.match(await lossesUntil(member, 2), /may have applied or rejected 1 request/);
   });
 });
