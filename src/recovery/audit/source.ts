@@ -405,7 +405,7 @@ async function replayAndCompare(
     replayed = await replayLinks(links, source, audit, { keepsTxnReads: true });
   else if (first) {
     const count = plural(more.length + 1, 'request');
-    const message = `etcd may have applied or rejected ${count}; the first is entry ${first.index} (${first.reason})`;
+    const message = `etcd may have applied or rejected ${count}; the first is entry ${first.index} (${first.what}: ${first.reason})`;
     audit.guessedIndex = first.index;
     return void losses.push({ kind: 'entries', message });
   }
