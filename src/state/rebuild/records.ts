@@ -10,6 +10,7 @@ import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -94,7 +95,8 @@ export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<Confirmed
       ? speculation?.revision === anchor.revision && (isExact || isProvable(certainties))
       : isExact;
     const isAssumed = !isExact && [...certainties].some((certainty) => certainty !== 'certain');
-    const settled = speculation && isReached ? history.settle(speculation, isAssumed) : undefined;
+    const settled =
+      speculation && isReached ? history.settle(speculation, { isAssumed, isExact }) : undefined;
     if (settled) yield { steps, records: settled.records, isExact };
     else if (anchor) await history.skipTo(anchor.revision);
     if (!settled?.isSpeculationValid || index >= speculationEnd) speculation = undefined;
@@ -182,7 +184,7 @@ class History implements SpeculationBase {
    */
   settle(
     speculation: SpeculativeReplay,
-    isAssumed: boolean,
+    { isAssumed, isExact }: { isAssumed: boolean; isExact: boolean },
   ): { records: RebuiltRecord[]; isSpeculationValid: boolean } | undefined {
     const stored = new Map<string, Pair>();
     for (const { key, value } of this.#storedUpTo(speculation.revision))
@@ -213,12 +215,15 @@ class History implements SpeculationBase {
     }
     const records = pairs.map(({ row, old }, at) => {
       const isStored = matches[at] === 'equal' || matches[at] === 'version';
-      const { main } = this.#index(isStored ? old! : row);
-      if (!isStored && main > this.#job.compactRevision) this.rows.put('key', row.key, row.value);
-      return { key: row.key, value: row.value, isStored };
+      const { key } = row;
+      const value = matches[at] === 'value' && !isExact ? withVersionOf(old!, row) : row.value;
+      const { main } = this.#index(isStored ? old! : { key, value });
+      if (!isStored && main > this.#job.compactRevision) this.rows.put('key', key, value);
+      return { key, value, isStored };
     });
     this.#revision = speculation.revision;
-    return { records, isSpeculationValid: !matches.includes('version') };
+    const isRenumbered = records.some(({ value }, at) => compareBytes(value, pairs[at]!.row.value) !== 0);
+    return { records, isSpeculationValid: !matches.includes('version') && !isRenumbered };
   }
 
   /** Yields the stored records up to a revision that were not read before. Each is valid until the next is read. */
@@ -235,6 +240,12 @@ class History implements SpeculationBase {
     this.keys.add(record, row.value, record.keyStart, record.keyEnd);
     return record;
   }
+}
+
+/** Returns a rebuilt record with the version and the create revision of a stored one, whose value is damaged. */
+function withVersionOf(stored: Pair, rebuilt: Pair): Uint8Array {
+  const { createRevision, version } = keyValue.decode(stored.value);
+  return keyValue.encode({ ...keyValue.decode(rebuilt.value), createRevision, version });
 }
 
 function decodeInto(record: RecordView, { key, value }: Pair): RecordView {
