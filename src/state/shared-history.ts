@@ -4,12 +4,12 @@
  */
 import { compareBytes } from '../bytes/memory/order.ts';
 import type { StoredChange } from '../check/agreement/revisions.ts';
-import { canProduce, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
+import { canProduce, flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
 import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
 import { COMPARE_RESULT, type InternalRaftRequest, type RequestOp } from '../format/proto/rpcpb.ts';
-import type { EffectiveWal, EntrySpan, WalEntry } from '../member/effective-wal.ts';
+import { certainEntries, type EffectiveWal, type EntrySpan, type WalEntry } from '../member/effective-wal.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { encodeRevision, REVISION_SIZE } from '../store/mvcc/record.ts';
 import type { SchemaState } from '../store/schema/state.ts';
@@ -85,7 +85,7 @@ export function lastWritesOf(rows: BackendView, revision: number): Pair[][] {
 
 /**
  * Returns whether a WAL leads to a state: it holds the state's last entry, and has written its last writes by then. A
- * WAL that begins exactly after the state also counts.
+ * WAL that continues the state exactly also counts, if none of its puts can show more.
  */
 export function leadsTo(
   wal: EffectiveWal,
@@ -94,7 +94,7 @@ export function leadsTo(
 ): boolean {
   const spans = wal.spans();
   if (index !== undefined) {
-    if (spans.some(({ firstIndex }) => firstIndex === index + 1)) return true;
+    if (spans.some(({ firstIndex }) => firstIndex === index + 1) && !hasPutUpTo(wal, index)) return true;
     const terms = spans.flatMap((span) => span.termAt(index) ?? []);
     if (!terms.some((one) => one === (term ?? one))) return false;
   }
@@ -106,6 +106,13 @@ export function leadsTo(
       return false;
     });
   return lastWrites.length > 0 && lastWrites.every(isWritten);
+}
+
+/** Returns whether any part of the WAL has a put at or before an index. */
+export function hasPutUpTo(wal: EffectiveWal, index: number): boolean {
+  for (const entry of certainEntries([wal], { after: 0, upTo: index }))
+    if (flatten(writeIn(entry) ?? {}).some(({ requestPut }) => requestPut)) return true;
+  return false;
 }
 
 /** Returns whether one of the entries can have written the records of a revision. */

@@ -8,7 +8,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
 import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
-import { countWrites, flatten, mustWrite } from '../../check/agreement/writes.ts';
+import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -19,7 +19,14 @@ import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import { type RejectedEntry, type Replay, replayEntries } from '../../member/replay.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
-import { compareWals, lastWritesOf, leadsTo, writeIn, requestIn } from '../../state/shared-history.ts';
+import {
+  compareWals,
+  hasPutUpTo,
+  lastWritesOf,
+  leadsTo,
+  writeIn,
+  requestIn,
+} from '../../state/shared-history.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import type { Restriction } from '../../store/apply/rejected.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
@@ -183,12 +190,7 @@ function findTermConflict({ index, term }: PlacedState, { wal, name }: WalWitnes
 
 /** Returns whether the WAL holds the last entry of a state, and no put up to there that its records could confirm. */
 function beginsAfterWrites(wal: EffectiveWal, { index, term }: PlacedState): boolean {
-  if (wal.isRestored || term === undefined || wal.termAt(index) !== term) return false;
-  for (const entry of wal.entries({ after: 0, upTo: index })) {
-    const op = writeIn(entry);
-    if (op && flatten(op).some(({ requestPut }) => requestPut)) return false;
-  }
-  return true;
+  return !wal.isRestored && term !== undefined && wal.termAt(index) === term && !hasPutUpTo(wal, index);
 }
 
 /** Returns whether the WAL begins with an empty store. That of a restored member begins with the keys of a backup. */
