@@ -230,6 +230,11 @@ export function hasReplacedSectors(written: Uint8Array, stored: Uint8Array): boo
   return isDense && isWhole && written.length - size >= SECTOR_SIZE;
 }
 
+/** Returns whether `stored` differs from `written` as only a flipped bit, zeros or a stale page can make it. */
+export function isDamagedCopy(written: Uint8Array, stored: Uint8Array): boolean {
+  return damageBetween(written, stored) !== undefined || hasReplacedSectors(written, stored);
+}
+
 /**
  * Returns whether a put can have written a record, apart from its key and value: they have the same lease, no guard
  * compares a value, and a guard on the mod revision fits the record. Any other put that resembles the record has probably failed.

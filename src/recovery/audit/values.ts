@@ -4,13 +4,7 @@ import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/me
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
-import {
-  canFail,
-  damageBetween,
-  fitsRecord,
-  flatten,
-  hasReplacedSectors,
-} from '../../check/agreement/writes.ts';
+import { canFail, damageBetween, fitsRecord, flatten, isDamagedCopy } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
 import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
@@ -112,8 +106,7 @@ export async function nameAlteredValues({ witnesses, result, keys, pacer }: Audi
       if (!stored) continue;
       const value = valueOf(stored.bytes);
       if (compareBytes(put.value, value) === 0) confirmed.add(stored.key);
-      else if (damageBetween(put.value, value) || hasReplacedSectors(put.value, value))
-        altered.add(stored.key);
+      else if (isDamagedCopy(put.value, value)) altered.add(stored.key);
     }
   for (const key of altered) if (!confirmed.has(key)) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
 }

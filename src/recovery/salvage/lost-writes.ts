@@ -3,12 +3,7 @@
  * behind a gap. The last write of a key is taken if it can have a lost revision, and no record of the key is as new.
  */
 import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
-import {
-  damageBetween,
-  expectedRevisionOf,
-  flatten,
-  hasReplacedSectors,
-} from '../../check/agreement/writes.ts';
+import { expectedRevisionOf, flatten, isDamagedCopy } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
@@ -42,6 +37,8 @@ export interface LossyHistory {
   index: number;
 }
 
+const hasLostSector = ({ doubt }: FoundRecord): boolean => doubt === 'zero-sector';
+
 /** Returns one record for each key whose last write is probably lost. Its revision is one of the lost ones. */
 export async function estimateLostWrites(history: LossyHistory, job: LenientJob): Promise<Pair[]> {
   const { repaired, others, hasCurrentLeases, anchors } = history;
@@ -56,7 +53,9 @@ export async function estimateLostWrites(history: LossyHistory, job: LenientJob)
     const { key, value, lease, ...head } = keyValue.decode(bytes);
     if (hasCurrentLeases && lease !== 0n && !others.get('lease', leaseKey(lease))) continue;
     const known = repaired.newest[repaired.keys.find(fromLatin1(name))];
-    const isShown = known && !isDelete && compareBytes(keyValue.decode(readRecord(known)).value, value) === 0;
+    const stored = known && !isDelete ? keyValue.decode(readRecord(known)).value : undefined;
+    const isCopy = stored && hasLostSector(known!) && isDamagedCopy(value, stored);
+    const isShown = isCopy || (stored && compareBytes(stored, value) === 0);
     if (isShown || (known ? known.main >= revision : isDelete)) continue;
     // Each version needs a revision of its own.
     const version = Math.min(head.version, revision - 1);
@@ -70,20 +69,24 @@ export async function estimateLostWrites(history: LossyHistory, job: LenientJob)
   return records;
 }
 
-/** Returns the records of the contradicted `latin1` keys, each with the value of the put that it is a damaged copy of. */
+/**
+ * Returns the records of the contradicted `latin1` keys and those with a lost sector, each with the value of the put that it
+ * is a damaged copy of.
+ */
 export function repairValues(
   contradicted: ReadonlySet<string>,
   { keys, newest }: Repaired,
   entries: Iterable<WalEntry>,
 ): Pair[] {
   const records = new Map<FoundRecord, Pair>();
-  for (const entry of contradicted.size > 0 ? entries : []) {
+  for (const entry of contradicted.size > 0 || newest.some(hasLostSector) ? entries : []) {
     for (const { requestPut: put } of flatten(writeIn(entry) ?? {})) {
-      const record = put && contradicted.has(latin1(put.key)) ? newest[keys.find(put.key)] : undefined;
+      const record = put && newest[keys.find(put.key)];
       if (!put || !record || record.origin.by === 'WAL') continue;
+      if (!hasLostSector(record) && !contradicted.has(latin1(put.key))) continue;
       const stored = keyValue.decode(readRecord(record));
       if (compareBytes(put.value, stored.value) === 0) records.delete(record);
-      if (!damageBetween(put.value, stored.value) && !hasReplacedSectors(put.value, stored.value)) continue;
+      if (!isDamagedCopy(put.value, stored.value)) continue;
       const value = keyValue.encode({ ...stored, value: put.value });
       records.set(record, { key: encodeRevision(record.main, record.sub), value });
     }
