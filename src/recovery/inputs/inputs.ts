@@ -154,6 +154,8 @@ export class RecoveryInputs implements Disposable {
   }
 
   async #addWal(path: string, files: readonly Segment[], pacer: Pacer): Promise<InputWal> {
+    // The database of a running member may be deleted, or not be among the inputs.
+    assertStopped(files.at(-1)!.path);
     const sectors = files.map(() => new BadSectors());
     const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
     const findings: Finding[] = [];

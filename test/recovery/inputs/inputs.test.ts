@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -12,6 +13,7 @@ import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';
+import { filesIn } from '../../check/directories.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -144,4 +146,13 @@ test('does not choose between the backups of two clusters without a loss', async
     writeFileSync(paths.at(-1)!, sealed(await member.commit()));
   }
   assert.equal((await plan(...paths)).verdict, 'PARTIAL');
+});
+
+test('refuses the WAL of a running member without its database', async (t) => {
+  const dataDir = await (await SimulatedMember.start(t)).directory();
+  rmSync(databasePath(dataDir));
+  const [segment] = filesIn(walPath(dataDir)).paths;
+  using _lock = await lockExclusive(segment!, { timeoutMs: 0 });
+  for (const path of [dataDir, walPath(dataDir), segment!])
+    await assert.rejects(plan(path), { code: 'lock.held' });
 });
