@@ -12,8 +12,6 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { gzipSync } from 'node:zlib';
-import { receivedName } from '../../src/format/snap/file.ts';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
@@ -565,29 +563,6 @@ test('is not COMPLETE beside a backup that a folder holds under a skipped name',
     writeFileSync(join(folder, name), await backupOf(member));
     assert.equal((await run(t, [dataDir, folder])).verdict, 'CONSISTENT', name);
   }
-});
-
-test('is not COMPLETE beside an archive that is not read', async (t) => {
-  const member = await memberWith(t, ...puts(3));
-  for (const name of ['member/snap/db.gz', 'member.tar.gz', 'old/later.tgz']) {
-    const dataDir = await member.directory();
-    mkdirSync(dirname(join(dataDir, name)), { recursive: true });
-    writeFileSync(join(dataDir, name), gzipSync(await backupOf(member)));
-    assert.equal((await run(t, [dataDir])).verdict, 'CONSISTENT', name);
-  }
-});
-
-test('accepts a database from the leader whose free pages hold later records', async (t) => {
-  const member = await memberWith(t, ...puts(3));
-  const dataDir = await member.directory();
-  member.apply(...puts(200));
-  const [received, index] = [await member.commit(), member.lastIndex];
-  member.apply(put('later'));
-  const later = await member.commit();
-  received.copy(later, 0, 0, 2 * 4096);
-  writeFileSync(join(dataDir, 'member', 'snap', receivedName(index)), later);
-  const { verdict, revision } = await run(t, [dataDir]);
-  assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision - 1]);
 });
 
 test('names the damaged key that has replaced a missing one', async (t) => {

@@ -19,7 +19,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries, nameKeysOf } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
-import type { MemberWitness, WalWitness } from './witnesses.ts';
+import { isGood, type MemberWitness, type WalWitness } from './witnesses.ts';
 
 /** Records the losses that the WALs show, and the limits on what is known about the end. */
 export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
@@ -33,7 +33,8 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
       kind: 'later-writes',
       message: `writes after revision ${result.revision} may be lost: ${reason}`,
     });
-  const endLosses = new Map(wals.map((one) => [one, findEndLoss(one, audit, isProven)]));
+  const endLosses = new Map<WalWitness, string | undefined>();
+  for (const one of wals) endLosses.set(one, await findEndLoss(one, audit, isProven));
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
   const ends = intact.filter(({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index);
@@ -233,12 +234,12 @@ async function replayMember(
 }
 
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */
-function findEndLoss(
-  { wal, member, endLoss, isDamaged }: WalWitness,
-  { witnesses }: AuditCase,
+async function findEndLoss(
+  { wal, member, endLoss }: WalWitness,
+  audit: AuditCase,
   isProven: boolean,
-): string | undefined {
-  const databases = witnesses.databases.filter(
+): Promise<string | undefined> {
+  const databases = audit.witnesses.databases.filter(
     (database) => member !== undefined && database.member === member,
   );
   if (endLoss !== undefined) return endLoss;
@@ -246,11 +247,10 @@ function findEndLoss(
   const installed = databases.filter(({ name }) => kindOfPath(name) === 'database');
   if (installed.some(({ index, damage }) => (damage === undefined || !isProven) && index > wal.lastIndex))
     return 'ends before its database';
+  if (wal.reader.end!.verdict !== 'torn') return undefined;
   const isRestIntact =
-    !isDamaged && databases.length > 0 && databases.every(({ damage }) => damage === undefined);
-  return wal.reader.end!.verdict === 'torn' && !isRestIntact
-    ? 'ends in a torn write or in damage'
-    : undefined;
+    member !== undefined && databases.every(({ damage }) => damage === undefined) && (await isGood(member));
+  return isRestIntact ? undefined : 'ends in a torn write or in damage';
 }
 
 /** Returns a loss for the writes after the result, unless they certainly were never acknowledged. */

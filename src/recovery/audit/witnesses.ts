@@ -6,7 +6,8 @@ import { FileSource, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { ascending, compareBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { countsAsDamage } from '../../check/outcome.ts';
+import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
+import { verify } from '../../check/verify.ts';
 import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { type Metas, readMetas } from '../../format/bolt/meta.ts';
@@ -32,6 +33,7 @@ import type { SchemaState } from '../../store/schema/state.ts';
 /** A data directory or a member directory. */
 export interface MemberWitness {
   name: string;
+  input: OpenedInput;
   snapDir: string;
   walDir: string;
   wal?: WalWitness;
@@ -107,7 +109,8 @@ export class Witnesses implements Disposable {
     const outerDamage = damage.find(countsAsDamage)?.message;
     if (outerDamage !== undefined) this.unreadable.push(`${name} is damaged: ${outerDamage}`);
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
-    const member: MemberWitness | undefined = snapDir === undefined ? undefined : { name, snapDir, walDir };
+    const member: MemberWitness | undefined =
+      snapDir === undefined ? undefined : { name, input, snapDir, walDir };
     if (member) this.members.push(member);
     if (segments.length > 0) {
       const wal = { ...(await examineWal(segments, pacer)), name: walDir, member };
@@ -203,6 +206,12 @@ async function examineDatabase(
     ),
     index: Math.max(schema?.consistentIndex ?? 0, scannedIndex ?? 0),
   };
+}
+
+/** Returns whether a member passes every check of `verify`. */
+export async function isGood({ input }: MemberWitness): Promise<boolean> {
+  const { path, walDir, databaseCopy, context } = input;
+  return worstOutcome([await verify(path, { walDir, databaseCopy, signal: context.signal })]) === 'good';
 }
 
 /** Returns whether two files hold the same commit of one database. */

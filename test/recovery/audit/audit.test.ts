@@ -19,7 +19,7 @@ import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
-import { appendTo, copyFixture, endOf } from '../../support/member-copy.ts';
+import { appendTo, copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
@@ -180,18 +180,6 @@ test('does not let old copies of a WAL prove its lost end', async (t) => {
   const { verdict, limits } = await plan(cut, ...copies.map(walPath));
   assert.equal(verdict, 'CONSISTENT');
   assert.match(limits.join(), /is truncated/);
-});
-
-test('does not take the end of a truncated file for the end of the WAL', async (t) => {
-  const member = await branch(t, 'a', 10);
-  const dataDir = await member.directory();
-  const { file, offset } = endOf(walPath(dataDir));
-  truncateSync(file, offset);
-  const { verdict, limits } = await plan(dataDir);
-  assert.deepEqual(
-    [verdict, limits],
-    ['CONSISTENT', [`${walPath(dataDir)} has no preallocated space, so it may be truncated`]],
-  );
 });
 
 test('refuses one separate WAL for several data directories', async (t) => {

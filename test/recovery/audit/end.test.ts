@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
+import { recover } from '../../../src/ops/recover.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { endOf } from '../../support/member-copy.ts';
+import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { puts } from '../../support/workloads.ts';
+
+const PAGE_SIZE = 4096;
+
+const plan = (dataDir: string): Promise<RecoverReport> => recover([dataDir], {}, plainContext());
+const snapPath = (dataDir: string, name: string): string => join(dataDir, 'member', 'snap', name);
+
+async function started(t: TestContext): Promise<SimulatedMember> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3), put('key', 'first value'));
+  return member;
+}
+
+function changeFile(path: string, change: (bytes: Buffer) => Buffer): void {
+  writeFileSync(path, change(readFileSync(path)));
+}
+
+describe('does not take a zeroed end of the WAL for a torn write', () => {
+  const OTHER_DAMAGE: Record<string, (dataDir: string) => void> = {
+    'the database contradicts the WAL': (dataDir) =>
+      changeFile(databasePath(dataDir), (bytes) =>
+        bytes.fill('g', bytes.indexOf('first value'), bytes.indexOf('irst value')),
+      ),
+    'a raft snapshot is damaged': (dataDir) =>
+      writeFileSync(snapPath(dataDir, formatSnapName({ term: 2, index: 3 })), Buffer.alloc(512)),
+  };
+
+  for (const [name, damage] of Object.entries(OTHER_DAMAGE))
+    test(`if ${name}`, async (t) => {
+      const member = await started(t);
+      const options = { database: await member.commit(), cuts: [member.lastIndex + 1] };
+      member.apply(put('large', 'x'.repeat(2 * PAGE_SIZE)), ...puts(3));
+      const dataDir = await member.directory(options);
+      changeFile(endOf(walPath(dataDir)).file, (bytes) => bytes.fill(0, PAGE_SIZE));
+      assert.equal((await plan(dataDir)).verdict, 'COMPLETE');
+      damage(dataDir);
+      assert.equal((await plan(dataDir)).verdict, 'PARTIAL');
+    });
+});
+
+test('does not take the end of a truncated file for the end of the WAL', async (t) => {
+  const dataDir = await (await started(t)).directory();
+  const { file, offset } = endOf(walPath(dataDir));
+  truncateSync(file, offset);
+  const { verdict, limits } = await plan(dataDir);
+  assert.deepEqual(
+    [verdict, limits],
+    ['CONSISTENT', [`${walPath(dataDir)} has no preallocated space, so it may be truncated`]],
+  );
+});
+
+test('is not COMPLETE beside an archive that is not read', async (t) => {
+  const member = await started(t);
+  for (const name of ['member/snap/db.gz', 'member.tar.gz', 'old/later.tgz']) {
+    const dataDir = await member.directory();
+    mkdirSync(dirname(join(dataDir, name)), { recursive: true });
+    writeFileSync(join(dataDir, name), gzipSync(await member.commit()));
+    assert.equal((await plan(dataDir)).verdict, 'CONSISTENT', name);
+  }
+});
+
+test('accepts a database from the leader whose free pages hold later records', async (t) => {
+  const member = await started(t);
+  const dataDir = await member.directory();
+  member.apply(...puts(200));
+  const [received, index] = [await member.commit(), member.lastIndex];
+  member.apply(put('later'));
+  const later = await member.commit();
+  received.copy(later, 0, 0, 2 * PAGE_SIZE);
+  writeFileSync(snapPath(dataDir, receivedName(index)), later);
+  const { verdict, revision } = await plan(dataDir);
+  assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision - 1]);
+});
