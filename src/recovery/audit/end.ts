@@ -19,7 +19,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries, nameKeysOf } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
-import { isGood, type MemberWitness, type WalWitness } from './witnesses.ts';
+import { isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
 
 /** Records the losses that the WALs show, and the limits on what is known about the end. */
 export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
@@ -249,7 +249,9 @@ async function findEndLoss(
     return 'ends before its database';
   if (wal.reader.end!.verdict !== 'torn') return undefined;
   const isRestIntact =
-    member !== undefined && databases.every(({ damage }) => damage === undefined) && (await isGood(member));
+    member !== undefined &&
+    databases.every(({ damage }) => damage === undefined) &&
+    (await isUndamaged(member));
   return isRestIntact ? undefined : 'ends in a torn write or in damage';
 }
 

@@ -21,6 +21,7 @@ import {
   snapIndexOf,
 } from '../../input/member-files.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
+import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
 import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
@@ -208,8 +209,9 @@ async function examineDatabase(
   };
 }
 
-/** Returns whether a member passes every check of `verify`. */
-export async function isGood({ input }: MemberWitness): Promise<boolean> {
+/** Returns whether a member is GOOD for `verify`, and has no damaged raft snapshot, even one that etcd would skip. */
+export async function isUndamaged({ input, snapDir }: MemberWitness): Promise<boolean> {
+  if (readSnapDirectory(snapDir).brokenSnaps.length > 0) return false;
   const { path, walDir, databaseCopy, context } = input;
   return worstOutcome([await verify(path, { walDir, databaseCopy, signal: context.signal })]) === 'good';
 }
