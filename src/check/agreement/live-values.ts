@@ -7,7 +7,7 @@
  * - The WAL is complete.
  * - The WAL has a put of that key that cannot have failed.
  * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
- * - The WAL has a put that differs from the value as only damage does.
+ * - The WAL has a put that differs from the value as only damage does, at an entry that can have its revision.
  *
  * A stale page brings back an old record. That shows if an entry must have deleted or replaced it (`certain-ops.ts`), or
  * has revoked its lease.
@@ -110,6 +110,8 @@ class LiveValues {
   readonly #missing: MissingKeys;
   /** A revision above which every write is certainly in the WAL. */
   #coveredAbove: number;
+  /** Lower bound for the revision after the current entry. An entry adds at most one, and a put of a live value shows more. */
+  #revisionMin: number;
   /** The lowest revisions that guarded updates confirm, in ascending order. */
   #updates: number[] = [];
   /** The deletions of ranges that have been passed, except for the refused ones. */
@@ -123,6 +125,7 @@ class LiveValues {
     this.#subject = subject;
     this.#input = input;
     this.#missing = new MissingKeys(subject);
+    this.#revisionMin = input.floor;
     this.#coveredAbove = input.isComplete ? 0 : Infinity;
   }
 
@@ -173,6 +176,7 @@ class LiveValues {
       if (isCertain && this.#has(CONFIRMED))
         this.#coveredAbove = Math.min(this.#coveredAbove, this.#revision);
     }
+    this.#revisionMin--;
   }
 
   #laterState(index: number): LaterState {
@@ -246,6 +250,7 @@ class LiveValues {
     if (part === 'key') return;
     if (part === undefined || (part === 'lease' && this.#has(INHERITED))) {
       this.#set(CONFIRMED);
+      if (!this.#has(INHERITED)) this.#revisionMin = Math.max(this.#revisionMin, this.#revision);
       if (isGuardedUpdate(put, write.op, this.#revision))
         this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
       return;
@@ -265,7 +270,8 @@ class LiveValues {
         (exists(put.lease) &&
           damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit' &&
           fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
-    if (damage === 'zeros' || isAltered || hasWrongLease) this.#set(ALTERED);
+    const mayBeWriter = this.#revision >= this.#revisionMin;
+    if (mayBeWriter && (damage === 'zeros' || isAltered || hasWrongLease)) this.#set(ALTERED);
     const absent = { index: write.index, key: latin1(put.key) };
     if (write.isCertain) this.#set(CONTRADICTED);
     else if (isOnlyWrite(put, write.op)) this.#subject.onAbsentWrite?.({ ...absent, needsRefusal: false });

@@ -158,6 +158,8 @@ async function findAltered(
     const { revision: before = 0, index: beforeIndex = -Infinity } = anchors[next - 1] ?? {};
     // Each entry adds at most one revision.
     const revisionMax = anchors[next]?.revision ?? before + index - beforeIndex;
+    const later = anchors[next] ?? source;
+    const revisionMin = later.revision - (later.index - index);
     for (const record of shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? [])) {
       if (record.revision <= before) continue;
       const { key, value, lease, createRevision } = stored(record);
@@ -167,7 +169,7 @@ async function findAltered(
         isDistinctive &&
         (damageBetween(put.value, value) || hasStaleSector(put.value, value));
       if (isDamaged) resembling.add(name);
-      if (record.revision > revisionMax) continue;
+      if (record.revision > revisionMax || (record.revision < revisionMin && !isCertain)) continue;
       const isInSpan = (first < record.revision || isCertain) && record.revision <= last;
       const isPossible = fitsRecord(write, { lease, createRevision, modRevision: record.revision });
       const fits = isDistinctive && isPossible;

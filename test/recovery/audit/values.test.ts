@@ -103,3 +103,13 @@ test('takes a value that two databases hold against a third, and names the key',
   const { base, affected } = await recover(inputs, {}, plainContext());
   assert.deepEqual([base.kind, base.path, affected[0]!.doubt], ['database', inputs[2], 'conflict']);
 });
+
+test('does not take a failed update for the write of a value from before the WAL', async (t) => {
+  const value = 'a value that is long enough to be unique, and that ends in the digit ';
+  const member = await SimulatedMember.start(t);
+  member.apply(put('key', `${value}1`), put('key', `${value}2`), ...puts(5));
+  const firstIndex = member.lastIndex + 1;
+  member.apply(swap('key', `${value}3`, 2), put('after'));
+  member.apply(compact(member.revision));
+  assert.equal(await verdictOf(await member.directory({ firstIndex })), 'COMPLETE');
+});
