@@ -79,7 +79,11 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
       shareMember(state.schema, result.schema) &&
       isOnWal(state);
     const derived = isTied ? await deriveFrom(state, audit, { after: state.index }) : undefined;
-    if (derived) return await compareDerived(derived, name, audit);
+    if (!derived) continue;
+    // The restored cluster may have repeated the last write of its backup at the same entry.
+    const mayBeRestored = derived.revision !== result.revision && wals.some(({ isRestored }) => isRestored);
+    const restored = mayBeRestored ? await deriveFrom(state, audit, { after: 0 }) : undefined;
+    return await compareDerived(restored?.revision === result.revision ? restored : derived, name, audit);
   }
   // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
   const newest = wals.some(({ isRestored }) => isRestored)

@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { put } from '../../store/apply/state-machine.ts';
-import { SimulatedMember } from '../../support/simulated-member.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { appendTo } from '../../support/member-copy.ts';
+import { scratch } from '../../support/scratch.ts';
+import { databasePath, type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { compact, puts } from '../../support/workloads.ts';
 
 describe('for a wrong version of a key below the compaction, beside a purged WAL', () => {
@@ -36,4 +42,30 @@ describe('for a wrong version of a key below the compaction, beside a purged WAL
       assert.match(losses.map(({ message }) => message).join(), /leads to other records of 1 key/);
     });
   }
+});
+
+/** Restores a database with the same ids each time, and applies the requests. Returns the directory and its backup. */
+async function restoredWith(t: TestContext, backup: string, requests: Request[]): Promise<[string, string]> {
+  const [dataDir, next] = [join(scratch(t), 'restored'), join(scratch(t), 'backup.db')];
+  await restoreSnapshot(backup, { target: { dataDir }, bump: 0, token: 'same' }, plainContext());
+  const member = await SimulatedMember.open(t, 0n, readFileSync(databasePath(dataDir)));
+  member.append(new Uint8Array());
+  appendTo(dataDir, (writer) => {
+    for (const entry of requests.map((request) => member.append(request))) {
+      member.applier.apply(entry);
+      writer.entry(entry);
+    }
+    writer.state({ term: member.term, vote: 0n, commit: member.lastIndex });
+  });
+  writeFileSync(databasePath(dataDir), await member.commit());
+  writeFileSync(next, sealed(await member.commit()));
+  return [dataDir, next];
+}
+
+test('accepts the backup of a restore whose last write the member has repeated at the same entry', async (t) => {
+  const empty = join(scratch(t), 'empty.db');
+  writeFileSync(empty, sealed(await (await SimulatedMember.start(t)).commit()));
+  const [, backup] = await restoredWith(t, empty, puts(3));
+  const [dataDir] = await restoredWith(t, backup, [...puts(3), put('later')]);
+  assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
 });
