@@ -1,12 +1,14 @@
 /** Collects the records that the tree of bucket `key` leads to. */
+import { latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { Finding } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { Page } from '../../format/bolt/page.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { appendRange, type RevisionRange } from '../../state/ranges.ts';
-import type { FoundRecord, RecordOrigin } from './found-record.ts';
+import { type FoundRecord, readHead, type RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
 import type { StateTree } from './tree.ts';
 
@@ -33,6 +35,13 @@ class BranchChecker extends PageChecker {
   override checkNode(page: Page, range: KeyBounds): boolean {
     return super.checkNode(page, range) && (page.isLeaf || page.id !== this.misplacedPage);
   }
+}
+
+/** Returns whether the compaction should have deleted a record, so that its leaf is stale. It deletes every tombstone below it. */
+function isCompacted(record: FoundRecord, { finishedRevision, disputedKey }: StateTree): boolean {
+  if (record.main >= finishedRevision) return false;
+  if (record.isTombstone) return true;
+  return disputedKey !== undefined && latin1(keyValue.decode(readHead(record)).key) === disputedKey;
 }
 
 /** Reads the intact leaves, and marks their pages in `usedPages`. The others are left to the page scan. */
@@ -89,8 +98,7 @@ export async function readLeaves(
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
     const previous = records.at(-1)?.main ?? 0;
-    // A compaction deletes every tombstone below it, so such a leaf is stale.
-    const isStale = read.records.some(({ isTombstone, main }) => isTombstone && main < tree.finishedRevision);
+    const isStale = read.records.some((record) => isCompacted(record, tree));
     const isIntact = read.isIntact && !isStale && damagedPage !== leaf.id;
     if (!isIntact) addToHole(leaves.bounds.low, leaf.isInline);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.

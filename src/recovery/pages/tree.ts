@@ -28,6 +28,8 @@ export interface StateTree {
   isOpenEnded: boolean;
   /** Whether bucket `key` leads to the pages of an older commit, so that its records are left to the page scan. */
   isStale?: boolean;
+  /** A `latin1` key whose history is broken. A leaf that holds it below the compaction may be stale. */
+  disputedKey?: string | undefined;
   /** Revisions of the last compaction that began and the last one that finished, or −1. */
   compactRevision: number;
   finishedRevision: number;

@@ -300,10 +300,11 @@ async function treesOf(
     (damage.code === 'agreement.lost-write' ||
       (await database.lastPosition(paged.pacer)).revision > live.revision);
   const hasWrongKeys = isDisputed && damage.where?.key !== undefined && live.compactRevision > 0;
-  const reachable = [
-    live && damage ? withStaleMark(live, older, { lacksWrites, hasWrongKeys }) : live,
-    older,
-  ].filter((tree) => tree !== undefined);
+  const marked = live && damage ? withStaleMark(live, older, { lacksWrites, hasWrongKeys }) : live;
+  const disputedKey = hasWrongKeys && damage.code === 'mvcc.history' ? damage.where!.key : undefined;
+  const reachable = [disputedKey === undefined ? marked : { ...marked!, disputedKey }, older].filter(
+    (tree) => tree !== undefined,
+  );
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
   const scanned = await scanRoots(paged);
   const isNewer = !isRootCertain && (scanned[0]?.index ?? -1) > (reachable[0]?.index ?? -1);
