@@ -44,7 +44,7 @@ export class InputDatabase {
   digest: 'good' | 'wrong' | 'absent' = 'absent';
   /** The first damage in the live tree. It is set by {@link check}, and by a comparison with other inputs. */
   damage: ToolError | undefined;
-  /** The `latin1` keys in which a tree contradicts a WAL. */
+  /** The `latin1` keys in which a tree contradicts a WAL or itself. */
   readonly contradictedKeys = new Set<string>();
   /** Offset to which a lost meta page was written, possibly into a value. It is set by {@link check}. */
   misplacedMeta: number | undefined;

@@ -38,10 +38,15 @@ class BranchChecker extends PageChecker {
 }
 
 /** Returns whether the compaction should have deleted a record, so that its leaf is stale. It deletes every tombstone below it. */
-function isCompacted(record: FoundRecord, { finishedRevision, disputedKey }: StateTree): boolean {
+function isCompacted(
+  record: FoundRecord,
+  page: number,
+  { finishedRevision, brokenHistory }: StateTree,
+): boolean {
   if (record.main >= finishedRevision) return false;
   if (record.isTombstone) return true;
-  return disputedKey !== undefined && latin1(keyValue.decode(readHead(record)).key) === disputedKey;
+  if (!brokenHistory || brokenHistory.page === page) return false;
+  return latin1(keyValue.decode(readHead(record)).key) === brokenHistory.key;
 }
 
 /** Reads the intact leaves, and marks their pages in `usedPages`. The others are left to the page scan. */
@@ -98,7 +103,7 @@ export async function readLeaves(
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
     const previous = records.at(-1)?.main ?? 0;
-    const isStale = read.records.some((record) => isCompacted(record, tree));
+    const isStale = read.records.some((record) => isCompacted(record, leaf.id, tree));
     const isIntact = read.isIntact && !isStale && damagedPage !== leaf.id;
     if (!isIntact) addToHole(leaves.bounds.low, leaf.isInline);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.

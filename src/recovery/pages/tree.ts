@@ -3,7 +3,7 @@ import type { Source } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { walkDatabase } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
-import type { FindingSink } from '../../errors.ts';
+import type { FindingSink, Where } from '../../errors.ts';
 import { PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { compactRevisionOf } from '../../store/mvcc/marks.ts';
@@ -28,8 +28,8 @@ export interface StateTree {
   isOpenEnded: boolean;
   /** Whether bucket `key` leads to the pages of an older commit, so that its records are left to the page scan. */
   isStale?: boolean;
-  /** A `latin1` key whose history is broken. A leaf that holds it below the compaction may be stale. */
-  disputedKey?: string | undefined;
+  /** A record that breaks the history of its key. Another leaf that holds this key below the compaction may be stale. */
+  brokenHistory?: Where | undefined;
   /** Revisions of the last compaction that began and the last one that finished, or −1. */
   compactRevision: number;
   finishedRevision: number;

@@ -301,8 +301,9 @@ async function treesOf(
       (await database.lastPosition(paged.pacer)).revision > live.revision);
   const hasWrongKeys = isDisputed && damage.where?.key !== undefined && live.compactRevision > 0;
   const marked = live && damage ? withStaleMark(live, older, { lacksWrites, hasWrongKeys }) : live;
-  const disputedKey = hasWrongKeys && damage.code === 'mvcc.history' ? damage.where!.key : undefined;
-  const reachable = [disputedKey === undefined ? marked : { ...marked!, disputedKey }, older].filter(
+  const brokenHistory = hasWrongKeys && damage.code === 'mvcc.history' ? damage.where : undefined;
+  if (brokenHistory) database.contradictedKeys.add(brokenHistory.key!);
+  const reachable = [brokenHistory ? { ...marked!, brokenHistory } : marked, older].filter(
     (tree) => tree !== undefined,
   );
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
