@@ -2,6 +2,7 @@
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { leaseKey, RAISED_TTL_MAX } from '../../store/apply/leases.ts';
+import { ROOT } from '../../store/apply/users.ts';
 import type { AuditCase } from './case.ts';
 import type { ProvenSource } from './source.ts';
 
@@ -19,8 +20,9 @@ export async function auditLeaseTtls(
   const [altered, confirmed, revoked] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const { leaseGrant: grant, leaseRevoke } = v3RequestOf(entry) ?? {};
-    const isApplied = wal.cluster.lastAlarmChange < entry.index && entry.index <= index;
+    const { leaseGrant: grant, leaseRevoke, header } = v3RequestOf(entry) ?? {};
+    const mayBeDenied = !!header?.username && header.username !== ROOT;
+    const isApplied = !mayBeDenied && wal.cluster.lastAlarmChange < entry.index && entry.index <= index;
     if (leaseRevoke && isApplied && rows.get('lease', leaseKey(leaseRevoke.id))) {
       revoked.add(leaseRevoke.id);
       confirmed.delete(leaseRevoke.id);

@@ -44,7 +44,11 @@ export async function auditValues(
     .flatMap(({ wal, isDamaged }) =>
       wal
         .spans()
-        .map((span, i) => ({ ...span, followsDamage: isDamaged && i > 0 }))
+        .map((span, i) => ({
+          ...span,
+          followsDamage: isDamaged && i > 0,
+          lastAccessChange: wal.cluster.lastAccessChange,
+        }))
         .filter(isCertainSpan),
     );
   const written = await digestsOfPuts(spans, pacer);
@@ -124,7 +128,7 @@ interface UnmatchedRecord {
  */
 async function findAltered(
   unmatched: readonly UnmatchedRecord[],
-  span: EntrySpan & { followsDamage: boolean },
+  span: EntrySpan & { followsDamage: boolean; lastAccessChange: number },
   source: ProvenSource,
   pacer: Pacer,
 ): Promise<Set<string>> {
@@ -153,7 +157,8 @@ async function findAltered(
     renamed.delete(name);
     if (put.ignoreValue) inherited.add(name);
     // The key of a put that cannot fail has no older record, even before the first anchor.
-    const isCertain = !mayRefuse && write.op.requestPut === put && !canFail(write.op);
+    const isCertain =
+      !mayRefuse && index > span.lastAccessChange && write.op.requestPut === put && !canFail(write.op);
     const next = partitionPoint(anchors, (anchor) => anchor.index < index);
     const { revision: before = 0, index: beforeIndex = -Infinity } = anchors[next - 1] ?? {};
     // Each entry adds at most one revision.
