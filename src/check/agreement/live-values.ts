@@ -9,6 +9,9 @@
  * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
  * - The WAL has a put that differs from the value as only damage does, at an entry that can have its revision.
  *
+ * Damage can also turn a value into an earlier one of its key. The guard of the later update then shows that the put which
+ * matches is not the last write.
+ *
  * A stale page brings back an old record. That shows if an entry must have deleted or replaced it (`certain-ops.ts`), or
  * has revoked its lease.
  *
@@ -39,6 +42,7 @@ import {
   writeOf,
   isInRange,
   isOnlyWrite,
+  revisionBefore,
 } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
@@ -80,6 +84,8 @@ const RANGE_DELETIONS_MAX = 100;
 export const DISTINCTIVE_BYTES = 16;
 /** Size of the shortest value from which a failed put is unlikely to differ in only one bit. */
 const UNIQUE_BYTES = 64;
+/** Size above which a value continues in an overflow page, which can be stale on its own. */
+const PAGE_BYTES = 4096;
 
 /**
  * Reports the live values that contradict the WAL. The revisions above `comparedAbove` were compared already. Returns
@@ -102,6 +108,14 @@ export async function compareLiveValues(
   return values.report();
 }
 
+interface PutOutcome {
+  index: number;
+  /** Whether the put cannot have failed. */
+  isCertain: boolean;
+  /** Whether only an alarm or a permission can have made it fail. */
+  needsRefusal: boolean;
+}
+
 class LiveValues {
   readonly #subject: Subject;
   readonly #input: AlignmentInput;
@@ -118,6 +132,8 @@ class LiveValues {
   readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: WriteAccess }> = [];
   /** The missing leases of the records, each with the index of an entry that revokes it, or 0. */
   readonly #missingLeases = new Map<bigint, number>();
+  /** By position in the table, the mod revision that an update has replaced, if damage can turn its value into the stored one. */
+  readonly #replacedRevisions = new Map<number, number>();
   /** The index of the last grant of each lease. Finding them takes a pass over the WAL. */
   #grants: Map<bigint, number> | undefined;
 
@@ -170,7 +186,7 @@ class LiveValues {
       const isCertain = isApplied(put) && access() === 'allowed';
       const needsRefusal = isApplied(put) && access() === 'unknown';
       if (!put.ignoreLease && !this.#has(LEASE_CONFIRMED | LEASE_CONTRADICTED))
-        this.#compareLease(put, { index, isCertain });
+        this.#compareLease(put, { index, isCertain, needsRefusal });
       if (put.ignoreValue) this.#set(INHERITED);
       else if (!this.#has(CONFIRMED)) this.#comparePut(put, { op, index, isCertain, needsRefusal });
       if (isCertain && this.#has(CONFIRMED))
@@ -241,14 +257,14 @@ class LiveValues {
     this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] = index;
   }
 
-  #comparePut(
-    put: PutRequest,
-    write: { op: RequestOp; index: number; isCertain: boolean; needsRefusal: boolean },
-  ): void {
+  #comparePut(put: PutRequest, write: PutOutcome & { op: RequestOp }): void {
     const change = this.#change();
     const part = differingPart(put, change);
     if (part === 'key') return;
+    const previous = revisionBefore(put, write.op);
     if (part === undefined || (part === 'lease' && this.#has(INHERITED))) {
+      if (previous !== undefined && previous < (this.#replacedRevisions.get(this.#keys.at) ?? 0))
+        return this.#set(ALTERED);
       this.#set(CONFIRMED);
       if (!this.#has(INHERITED)) this.#revisionMin = Math.max(this.#revisionMin, this.#revision);
       if (isGuardedUpdate(put, write.op, this.#revision))
@@ -258,10 +274,19 @@ class LiveValues {
     const stored = change.bytes.subarray(change.valueStart, change.valueEnd);
     const damage = part === 'value' && damageBetween(put.value, stored);
     const { createRevision, modRevision } = this.#record;
+    const mayBeWriter = this.#revision >= this.#revisionMin;
+    const fits = fitsRecord({ put, op: write.op }, { lease: change.lease, createRevision, modRevision });
     const isAltered =
-      (damage === 'bit' || hasReplacedSectors(put.value, stored)) &&
-      put.value.length >= UNIQUE_BYTES &&
-      fitsRecord({ put, op: write.op }, { lease: change.lease, createRevision, modRevision });
+      fits && put.value.length >= UNIQUE_BYTES && (damage === 'bit' || hasReplacedSectors(put.value, stored));
+    const mayBeStale = stored.length > PAGE_BYTES && put.value.length === stored.length;
+    if (
+      previous &&
+      mayBeWriter &&
+      fits &&
+      (damage || mayBeStale) &&
+      !this.#replacedRevisions.has(this.#keys.at)
+    )
+      this.#replacedRevisions.set(this.#keys.at, previous);
     const exists = (lease: bigint): boolean => this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
     const hasWrongLease =
       part === 'lease' &&
@@ -270,7 +295,6 @@ class LiveValues {
         (exists(put.lease) &&
           damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit' &&
           fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
-    const mayBeWriter = this.#revision >= this.#revisionMin;
     if (mayBeWriter && (damage === 'zeros' || isAltered || hasWrongLease)) this.#set(ALTERED);
     const absent = { index: write.index, key: latin1(put.key) };
     if (write.isCertain) this.#set(CONTRADICTED);
@@ -282,8 +306,10 @@ class LiveValues {
   }
 
   /** Compares the lease on its own, because a put with `ignore_value` or `ignore_lease` writes only one part. */
-  #compareLease(put: PutRequest, { index, isCertain }: { index: number; isCertain: boolean }): void {
+  #compareLease(put: PutRequest, { index, isCertain, needsRefusal }: PutOutcome): void {
     if (put.lease === this.#change().lease) return this.#set(LEASE_CONFIRMED);
+    if (needsRefusal && this.#has(CONFIRMED))
+      this.#subject.onAbsentWrite?.({ index, key: latin1(put.key), needsRefusal });
     if (!isCertain) return;
     this.#set(LEASE_CONTRADICTED);
     this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= index;

@@ -256,6 +256,15 @@ export function fitsRecord(
   return (put.ignoreLease || put.lease === lease) && (!isOnSuccess || compare.every(fits));
 }
 
+/** Returns the mod revision that its key must have for `put` to be applied, if a guard names one. */
+export function revisionBefore(put: PutRequest, { requestTxn: txn }: RequestOp): number | undefined {
+  const guards = txn?.success.some(({ requestPut }) => requestPut === put) ? txn.compare : [];
+  return guards
+    .filter(({ key }) => compareBytes(key, put.key) === 0)
+    .map(expectedRevisionOf)
+    .find((revision) => revision !== undefined);
+}
+
 export function isInRange(key: Uint8Array, { from, to }: ScanRange): boolean {
   return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
 }

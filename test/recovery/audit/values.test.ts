@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { leaseKey } from '../../../src/store/apply/leases.ts';
@@ -112,4 +114,34 @@ test('does not take a failed update for the write of a value from before the WAL
   member.apply(swap('key', `${value}3`, 2), put('after'));
   member.apply(compact(member.revision));
   assert.equal(await verdictOf(await member.directory({ firstIndex })), 'COMPLETE');
+});
+
+const EARLIER_VALUES: Record<string, (count: number) => string> = {
+  'a flipped bit': (count) => `count=${count}`,
+  'a stale overflow page': (count) => `${'a'.repeat(5000)}${count * 11}${'b'.repeat(5000)}`,
+};
+
+for (const [name, valueAt] of Object.entries(EARLIER_VALUES))
+  test(`finds a value that ${name} has turned into the previous one`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(put('key'));
+    for (const count of [5, 6, 7]) member.apply(swap('key', valueAt(count), member.revision));
+    const position = encodeRevision(member.revision, 0);
+    member.apply(put('after'), compact(member.revision + 1));
+    const verdict = async (): Promise<string> =>
+      (await verify(await member.directory({ firstIndex: 4 }))).verdict;
+    assert.equal(await verdict(), 'GOOD');
+    const record = keyValue.decode(member.backend.get('key', position)!);
+    member.backend.put('key', position, keyValue.encode({ ...record, value: text(valueAt(6)) }));
+    assert.equal(await verdict(), 'DAMAGED');
+  });
+
+test('accepts a put that an alarm from before the WAL has refused', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const alarm = { memberId: 1n, alarm: ALARM_TYPE.nospace };
+  member.apply(put('key', 'old'), { alarm: { ...alarm, action: ALARM_ACTION.activate } });
+  const firstIndex = member.lastIndex + 1;
+  member.apply(put('key', 'new'), { alarm: { ...alarm, action: ALARM_ACTION.deactivate } }, put('after'));
+  member.apply(compact(member.revision));
+  assert.equal(await verdictOf(await member.directory({ firstIndex })), 'CONSISTENT');
 });
