@@ -37,7 +37,7 @@ import {
   differingPart,
   fitsRecord,
   flatten,
-  hasReplacedSectors,
+  isDamagedCopy,
   v3RequestOf,
   writeOf,
   isInRange,
@@ -261,41 +261,16 @@ class LiveValues {
     const change = this.#change();
     const part = differingPart(put, change);
     if (part === 'key') return;
-    const previous = revisionBefore(put, write.op);
     if (part === undefined || (part === 'lease' && this.#has(INHERITED))) {
-      if (previous !== undefined && previous < (this.#replacedRevisions.get(this.#keys.at) ?? 0))
-        return this.#set(ALTERED);
+      const replaced = this.#replacedRevisions.get(this.#keys.at);
+      if (replaced && (revisionBefore(put, write.op) ?? Infinity) < replaced) return this.#set(ALTERED);
       this.#set(CONFIRMED);
       if (!this.#has(INHERITED)) this.#revisionMin = Math.max(this.#revisionMin, this.#revision);
       if (isGuardedUpdate(put, write.op, this.#revision))
         this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
       return;
     }
-    const stored = change.bytes.subarray(change.valueStart, change.valueEnd);
-    const damage = part === 'value' && damageBetween(put.value, stored);
-    const { createRevision, modRevision } = this.#record;
-    const mayBeWriter = this.#revision >= this.#revisionMin;
-    const fits = fitsRecord({ put, op: write.op }, { lease: change.lease, createRevision, modRevision });
-    const isAltered =
-      fits && put.value.length >= UNIQUE_BYTES && (damage === 'bit' || hasReplacedSectors(put.value, stored));
-    const mayBeStale = stored.length > PAGE_BYTES && put.value.length === stored.length;
-    if (
-      previous &&
-      mayBeWriter &&
-      fits &&
-      (damage || mayBeStale) &&
-      !this.#replacedRevisions.has(this.#keys.at)
-    )
-      this.#replacedRevisions.set(this.#keys.at, previous);
-    const exists = (lease: bigint): boolean => this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
-    const hasWrongLease =
-      part === 'lease' &&
-      change.lease !== 0n &&
-      (!exists(change.lease) ||
-        (exists(put.lease) &&
-          damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit' &&
-          fitsRecord({ put, op: write.op }, { lease: put.lease, createRevision, modRevision })));
-    if (mayBeWriter && (damage === 'zeros' || isAltered || hasWrongLease)) this.#set(ALTERED);
+    if (this.#revision >= this.#revisionMin) this.#noteResemblance(put, write.op, change);
     const absent = { index: write.index, key: latin1(put.key) };
     if (write.isCertain) this.#set(CONTRADICTED);
     else if (isOnlyWrite(put, write.op)) this.#subject.onAbsentWrite?.({ ...absent, needsRefusal: false });
@@ -303,6 +278,30 @@ class LiveValues {
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)
       this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;
+  }
+
+  /** Takes note of a put that can have written the current record, if damage explains their difference. */
+  #noteResemblance(put: PutRequest, op: RequestOp, change: StoredChange): void {
+    const { createRevision, modRevision } = this.#record;
+    const fits = (lease: bigint): boolean => fitsRecord({ put, op }, { lease, createRevision, modRevision });
+    if (differingPart(put, change) === 'lease') {
+      const exists = (lease: bigint): boolean =>
+        this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
+      const isFlipped =
+        exists(put.lease) && damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit';
+      if (change.lease !== 0n && (!exists(change.lease) || (isFlipped && fits(put.lease))))
+        this.#set(ALTERED);
+      return;
+    }
+    const stored = change.bytes.subarray(change.valueStart, change.valueEnd);
+    const damage = damageBetween(put.value, stored);
+    if (damage === 'zeros') this.#set(ALTERED);
+    if (!fits(change.lease)) return;
+    if (stored.length >= UNIQUE_BYTES && isDamagedCopy(put.value, stored)) this.#set(ALTERED);
+    const mayBeStale = stored.length > PAGE_BYTES && put.value.length === stored.length;
+    const replaced = damage || mayBeStale ? revisionBefore(put, op) : undefined;
+    if (replaced && !this.#replacedRevisions.has(this.#keys.at))
+      this.#replacedRevisions.set(this.#keys.at, replaced);
   }
 
   /** Compares the lease on its own, because a put with `ignore_value` or `ignore_lease` writes only one part. */

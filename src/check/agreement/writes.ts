@@ -219,7 +219,7 @@ export function damageBetween(written: Uint8Array, stored: Uint8Array): 'bit' | 
 const EQUAL_EDGE_MAX = 8;
 
 /** Returns whether `stored` is `written` with other content in whole sectors, as a stale overflow page leaves it. */
-export function hasReplacedSectors(written: Uint8Array, stored: Uint8Array): boolean {
+function hasReplacedSectors(written: Uint8Array, stored: Uint8Array): boolean {
   if (written.length !== stored.length || written.length <= SECTOR_SIZE) return false;
   const differs = (byte: number, i: number): boolean => byte !== stored[i];
   const [start, end] = [written.findIndex(differs), written.findLastIndex(differs) + 1];

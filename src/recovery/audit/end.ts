@@ -99,7 +99,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   // A WAL that nothing ties to the result may be of a later restore. One that ends before the last change of the members
   // may be an old copy, because that change can have needed its vote.
   const tied = ends.filter((one) => (!isProven || audit.ownWals.has(one)) && one.wal.lastIndex >= lastChange);
-  const untrimmed = tied.filter(({ wal }) => wal.reader.end!.verdict !== 'end');
+  const preallocated = tied.filter(({ wal }) => wal.reader.end!.verdict !== 'end');
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
   else if (limits.length === 0 && isMajority(behind, result.schema))
@@ -108,11 +108,11 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     limits.push(
       `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`,
     );
-  else if (!isMajority(untrimmed, result.schema))
+  else if (!isMajority(preallocated, result.schema))
     limits.push(
-      `${tied.find((one) => !untrimmed.includes(one))!.name} has no preallocated space, so it may be truncated`,
+      `${tied.find((one) => !preallocated.includes(one))!.name} has no preallocated space, so it may be truncated`,
     );
-  else if (!isMajority(untrimmed, withPromotedLearners(result.schema)))
+  else if (!isMajority(preallocated, withPromotedLearners(result.schema)))
     limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
 }

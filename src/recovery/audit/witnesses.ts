@@ -211,9 +211,9 @@ async function examineDatabase(
 
 /** Returns whether a member is GOOD for `verify`, and has no damaged raft snapshot, even one that etcd would skip. */
 export async function isUndamaged({ input, snapDir }: MemberWitness): Promise<boolean> {
-  if (readSnapDirectory(snapDir).brokenSnaps.length > 0) return false;
   const { path, walDir, databaseCopy, context } = input;
-  return worstOutcome([await verify(path, { walDir, databaseCopy, signal: context.signal })]) === 'good';
+  const report = await verify(path, { walDir, databaseCopy, signal: context.signal });
+  return worstOutcome([report]) === 'good' && readSnapDirectory(snapDir).brokenSnaps.length === 0;
 }
 
 /** Returns whether two files hold the same commit of one database. */
