@@ -4,7 +4,7 @@ import { readAt, type Source } from '../bytes/disk/source.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import type { Finding } from '../errors.ts';
 import { type Backup, readBackup, TRAILER_SIZE } from '../format/backup/trailer.ts';
-import { PAGE_HEADER } from '../format/bolt/layout.ts';
+import { FORMAT_VERSION, MAGIC, PAGE_HEADER } from '../format/bolt/layout.ts';
 import type { Metas } from '../format/bolt/meta.ts';
 
 const CHUNK_SIZE = 1 << 16;
@@ -63,6 +63,16 @@ function findDigestAt(source: Source, end: number, { slots }: Metas): Uint8Array
   const bytes = readAt(source, end, TRAILER_SIZE);
   const isPage = PAGE_HEADER.decode(bytes, 0).id === BigInt(first.highWaterMark);
   return isPage || bytes.every((byte) => byte === 0) ? undefined : bytes;
+}
+
+/** Returns whether a meta page lies behind the high-water mark, as if a job has appended another database. */
+export function holdsSecondDatabase(source: Source, { live, pageSize }: Metas): boolean {
+  const start = Buffer.from(Uint32Array.of(MAGIC, FORMAT_VERSION, pageSize).buffer);
+  for (let at = live.highWaterMark * pageSize; at < source.size; at += CHUNK_SIZE) {
+    const chunk = readAt(source, at, Math.min(CHUNK_SIZE + start.length, source.size - at));
+    if (Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(start)) return true;
+  }
+  return false;
 }
 
 /** Returns whether the file has only zeros from `start` on. */

@@ -26,7 +26,7 @@ import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
 import { assertUndamaged } from '../../state/base.ts';
 import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
 import { hasStaleRoot } from '../../state/stale-root.ts';
-import { readFileParts } from '../../store/file-parts.ts';
+import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
@@ -131,6 +131,8 @@ export class Witnesses implements Disposable {
       const { source, metas } = database;
       if (metas && readFileParts(source, metas).mayHoldMore)
         this.unreadable.push(`${name} continues after its SHA-256, perhaps with a later backup`);
+      else if (metas && database.isTreeIntact && holdsSecondDatabase(source, metas))
+        this.unreadable.push(`${path} continues with a second database, which may be later`);
       this.databases.push({
         ...database,
         damage: database.damage ?? (database.isSealed ? undefined : outerDamage),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -69,6 +69,18 @@ test('is not COMPLETE beside an archive that is not read', async (t) => {
     writeFileSync(join(dataDir, name), gzipSync(await member.commit()));
     assert.equal((await plan(dataDir)).verdict, 'CONSISTENT', name);
   }
+});
+
+test('is not COMPLETE beside a second database behind the first one', async (t) => {
+  const member = await started(t);
+  const dataDir = await member.directory();
+  member.apply(put('later'));
+  appendFileSync(databasePath(dataDir), await member.commit());
+  const { verdict, limits } = await plan(dataDir);
+  assert.deepEqual(
+    [verdict, limits],
+    ['CONSISTENT', [`${databasePath(dataDir)} continues with a second database, which may be later`]],
+  );
 });
 
 test('accepts a database from the leader whose free pages hold later records', async (t) => {
