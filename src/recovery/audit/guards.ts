@@ -23,10 +23,15 @@ export interface ImpossibleGuard {
   damagedKey: Uint8Array | undefined;
 }
 
+/** Number of different revisions from which clients have not just made them up. */
+const UNMATCHED_REVISIONS_MIN = 8;
+
 export class GuardCheck {
   /** The guards that no later one has refuted, in the order of their entries. */
   impossible: ImpossibleGuard[] = [];
   readonly #source: PlacedState;
+  /** The first revisions that guards have named. Undefined once a guard has held. */
+  #unmatched: Set<number> | undefined = new Set();
 
   constructor(source: PlacedState) {
     this.#source = source;
@@ -38,6 +43,11 @@ export class GuardCheck {
     return impossible.some(({ named, damagedKey }) => damagedKey || named !== impossible[0]!.named);
   }
 
+  /** Whether no guard has held, although many have named a revision. The cluster then had other revisions than the replay. */
+  get isRenumbered(): boolean {
+    return (this.#unmatched?.size ?? 0) >= UNMATCHED_REVISIONS_MIN;
+  }
+
   /** Judges the guards of an entry. Call it before the entry is applied to `keys` and `rows`. */
   add(entry: WalEntry, keys: MvccStore, rows: BackendView): void {
     const { index } = entry;
@@ -46,8 +56,11 @@ export class GuardCheck {
       const { key } = guard;
       const named = expectedRevisionOf(guard) ?? 0;
       // No record has revision 1, and each entry adds at most one revision.
-      if (named <= 1 || named > revisionMax) continue;
+      if (named <= 1) continue;
       const stored = keys.heads({ key, end: undefined })[0]?.modRevision;
+      if (stored === named) this.#unmatched = undefined;
+      else if (!this.isRenumbered) this.#unmatched?.add(named);
+      if (named > revisionMax) continue;
       if (stored === named) this.impossible = this.impossible.filter(({ revision }) => revision >= named);
       if (named <= (stored ?? 0)) continue;
       const written = (rowsAt(rows, named) ?? []).map(({ value }) => keyValue.decode(value).key);

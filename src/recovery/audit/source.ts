@@ -399,7 +399,7 @@ async function replayAndCompare(
   // A complete WAL derives the users and roles a second time.
   const isCovered =
     source.witness?.isSealed !== false || [...audit.ownWals].some(({ wal }) => isFromStart(wal));
-  const guards = isCovered ? undefined : new GuardCheck(source);
+  const guards = isCovered && source.witness ? undefined : new GuardCheck(source);
   let replayed = await replayLinks(links, source, audit, { guards });
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
@@ -420,7 +420,10 @@ async function replayAndCompare(
     audit.guessedIndex = outdated;
     return void losses.push({ kind: 'entries', message });
   }
-  if (guards && !first) reportGuards(guards, source, audit);
+  // If its WAL is deleted, etcd begins a new one on the old database.
+  if (!source.witness && guards!.isRenumbered)
+    return 'no guard holds, so the WAL probably began on a database with keys';
+  if (guards && !isCovered && !first) reportGuards(guards, source, audit);
   const [denied, blocked] = isCovered ? [] : [firstRefusedBy('permission'), firstRefusedBy('alarm')];
   if (denied) audit.limits.push(`only the roles in ${name} show that etcd refused entry ${denied}`);
   if (blocked && !areAlarmsLogged(links[0]!, source))

@@ -6,7 +6,7 @@ import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
-import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
+import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, swap } from '../../support/workloads.ts';
 
 /** The revision of key `pod` in the database, which ends at revision 5. The WAL begins after that write. */
@@ -59,3 +59,11 @@ for (const [name, [damage, later, verdict]] of Object.entries(CASES)) {
     assert.equal(await verdictOf(t, damage, later), verdict);
   });
 }
+
+test('doubts a WAL that etcd has begun on an old database', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('key'));
+  for (let revision = 500; revision < 510; revision++) member.apply(swap('key', 'value', revision));
+  const { losses } = await recover([walPath(await member.directory())], {}, plainContext());
+  assert.match(losses[0]!.message, /probably began on a database with keys/);
+});
