@@ -38,6 +38,9 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
     if (isFirst) text += line('LOSS', isGroup ? `${LOSS_KINDS[kind]}:` : message);
     if (isGroup) text += line('', `  ${message}`);
   }
+  // The verdict line has the limits of any other result.
+  for (const limit of report.verdict === 'PARTIAL' ? report.limits : [])
+    text += line('unknown', report.until === undefined ? `more writes may be missing: ${limit}` : limit);
   for (const group of report.affected) text += groupLines(group, lost);
   if (backup) {
     text += line('backup', `revision ${revision}, ${humanizeBytes(backup.sizeBytes)}, verified in full`);

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { recoverText } from '../../../src/cli/commands/recover-printer.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { recover } from '../../../src/ops/recover.ts';
+import { fixture } from '../../support/fixtures.ts';
+
+test('says for a PARTIAL result too why later writes may be missing', async () => {
+  const report = await recover([fixture('snap/snap-3.6.db')], {}, plainContext());
+  const losses = [{ kind: 'values', message: 'a value may be wrong' } as const];
+  assert.match(
+    recoverText({ ...report, verdict: 'PARTIAL', losses }, undefined),
+    /^ {2}unknown +more writes may be missing: the inputs have no WAL$/m,
+  );
+});
