@@ -175,8 +175,9 @@ export class RecordSet {
 
 /** Returns the error for two databases that do not come from one cluster. */
 export function differentHistories(a: string, b: string): RefusedError {
+  const inputs = dataDirOf(a) === dataDirOf(b) ? [a, b] : [a, b].map(dataDirOf);
   return new RefusedError('agreement.cluster', `${a} and ${b} hold different histories`, {
-    hint: `recover each with its own files: ${[a, b].map((path) => recoverCommand(dataDirOf(path), undefined)).join(', or ')}`,
+    hint: `recover each with its own files: ${inputs.map((path) => recoverCommand(path, undefined)).join(', or ')}`,
   });
 }
 
