@@ -34,6 +34,7 @@ import { scanPuts } from '../../state/last-position.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
+import { hasUnloggedKeys, hasUnloggedRows } from './unlogged.ts';
 import { type DatabaseWitness, isCopy, type WalWitness } from './witnesses.ts';
 
 /** Number of records of a damaged database that are looked up in the result. */
@@ -80,7 +81,7 @@ async function compareDatabases(
     // A salvage may have mixed the records of any two files.
     const isSameFile = database.name === source?.witness?.name;
     const mayBeForeign = source ? !isSource && (damage !== undefined || isSameFile) : databases.length > 1;
-    if (mayBeForeign) loss ??= await findForeignRecords(database, audit);
+    if (mayBeForeign) loss ??= await findForeignRecords(database, audit, source);
     if (loss) {
       audit.losses.push(loss);
       // In one history, a later entry does not have a lower revision.
@@ -107,11 +108,17 @@ function isSourceOf(
 }
 
 /** Returns a loss for foreign records, unless the WAL in the same directory ties the database to the result. */
-async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<Loss | undefined> {
+async function findForeignRecords(
+  database: DatabaseWitness,
+  audit: AuditCase,
+  proven: ProvenSource | undefined,
+): Promise<Loss | undefined> {
   const { name, member } = database;
   const { source } = audit.claim;
   // Only its directory ties a tree to the WAL of a restored member, and foreign records in the same file refute that tie.
-  const isTieInDoubt = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
+  const isRestoredTree = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
+  // If its WAL is deleted, etcd begins a new one on the old database.
+  const isTieInDoubt = isRestoredTree || proven?.index === 0;
   if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
   const message = `the readable records of ${name} are of another history`;
   return (await hasForeignRecords(database, audit)) ? { kind: 'history', message } : undefined;
@@ -120,7 +127,7 @@ async function findForeignRecords(database: DatabaseWitness, audit: AuditCase): 
 /**
  * Returns whether the readable records of a database differ from the result in more than damage explains: one has
  * another key and another value at the same position, several have other keys, most have other values, or a
- * complete WAL has never written their keys.
+ * complete WAL has never written their keys, leases, users or roles.
  */
 async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<boolean> {
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
@@ -138,21 +145,11 @@ async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): P
     !hasOtherWrite &&
     renamed.size < FOREIGN_RECORDS_MIN &&
     different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
-  return !isExplained || (await hasUnloggedKeys(absent, audit));
-}
-
-/** Returns whether a complete WAL writes several of these `latin1` keys in no entry. Removes the others from the set. */
-async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: AuditCase): Promise<boolean> {
-  const wal = [...ownWals].find(
-    (one) => one.wal.whyIncomplete === undefined && one.wal.lastIndex >= result.index,
+  const wal = [...audit.ownWals].find(
+    (one) => one.wal.whyIncomplete === undefined && one.wal.lastIndex >= audit.result.index,
   )?.wal;
-  if (!wal) return false;
-  for (const { key } of namedKeys(wal.entries({ after: 0, upTo: Infinity }), 'conflict')) {
-    if (keys.size < FOREIGN_RECORDS_MIN) break;
-    keys.delete(latin1(key));
-    if (pacer.isDue()) await pacer.yieldIfDue();
-  }
-  return keys.size >= FOREIGN_RECORDS_MIN;
+  if (!isExplained || !wal) return !isExplained;
+  return (await hasUnloggedKeys(absent, wal, audit.pacer)) || (await hasUnloggedRows(database, wal, audit));
 }
 
 /** Names the keys for which a database that was not used, or not wholly, may have a better record than a PARTIAL result. */
