@@ -359,7 +359,12 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   }
   // Damage loses or alters rows. Only a member that was rolled back to a copy has other or later ones at an earlier entry.
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
-  const isBranch = (isReordered && difference !== undefined) || (await hasForeignRecords(database, audit));
+  // A higher auth revision confirms the other users or roles. The WAL has then lost an entry that the database had applied.
+  const hasLaterAccounts =
+    difference !== undefined &&
+    authLeadOf(state, result) > 0 &&
+    (isReordered || (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)) !== undefined);
+  const isBranch = hasLaterAccounts || (await hasForeignRecords(database, audit));
   if (!isBranch && (await isRefutedByWal(database, state, audit))) return false;
   const kind = isReordered ? 'history' : 'bucket';
   if (difference !== undefined)

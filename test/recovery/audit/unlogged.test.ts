@@ -1,4 +1,4 @@
-/** Members whose WAL was deleted, so that etcd has begun a new one on the old database. */
+/** Members that have continued on a database with the effects of entries which their WAL has lost. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/input/context.ts';
@@ -38,3 +38,11 @@ for (const [name, { stored, logged }] of Object.entries(OLD_DATA))
     assert.equal(await verdictOf(t, { stored, logged: stored }), 'COMPLETE');
     assert.equal(await verdictOf(t, { stored, logged }), 'PARTIAL');
   });
+
+test('does not bring back a user whose deletion the WAL has lost', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply({ authUserAdd: { name: 'bob', options: { noPassword: true } } }, ...puts(3));
+  member.misapply(NO_WRITE, { authUserDelete: { name: 'bob' } });
+  member.apply(...puts(3));
+  assert.equal((await recover([await member.directory()], {}, plainContext())).verdict, 'PARTIAL');
+});
