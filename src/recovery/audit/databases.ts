@@ -117,8 +117,8 @@ async function findForeignRecords(
   const { source } = audit.claim;
   // Only its directory ties a tree to the WAL of a restored member, and foreign records in the same file refute that tie.
   const isRestoredTree = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
-  // If its WAL is deleted, etcd begins a new one on the old database.
-  const isTieInDoubt = isRestoredTree || proven?.index === 0;
+  // If its WAL is deleted, etcd begins a new one on the old database. An undamaged one is compared in full.
+  const isTieInDoubt = isRestoredTree || (proven?.index === 0 && database.damage !== undefined);
   if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
   const message = `the readable records of ${name} are of another history`;
   return (await hasForeignRecords(database, audit)) ? { kind: 'history', message } : undefined;
