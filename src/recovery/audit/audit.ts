@@ -20,6 +20,7 @@ import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEarlyLeases } from './early-rows.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
+import { auditRestarts } from './restarts.ts';
 import { auditSecondSource } from './second-source.ts';
 import { isFromStart, type ProvenSource, proveSource } from './source.ts';
 import { placeState } from '../../state/comparison.ts';
@@ -96,6 +97,7 @@ async function auditClaim(
   const source = claim.source && (await proveSource(audit));
   const isExact = source !== undefined && audit.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await auditDatabases(audit, source);
+  if (source) await auditRestarts(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source?.witness && !source.witness.isSealed && !isRolledBack(source, audit)) {
     await auditLeaseTtls(audit, source);

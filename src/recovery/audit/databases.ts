@@ -1,13 +1,9 @@
 /** Places every database before or after the result, and requires that it agrees with the result or is explained. */
 import { isDeepStrictEqual } from 'node:util';
-import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { damageBetween, v3RequestOf } from '../../check/agreement/writes.ts';
-import { ignoreDamage } from '../../errors.ts';
-import { withOlderMeta } from '../../format/bolt/meta.ts';
-import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import { keyValue } from '../../format/proto/mvccpb.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { endsInBump, lastWritesOf, leadsTo, shareMember, requestIn } from '../../state/shared-history.ts';
 import { type BackendView } from '../../store/backend/backend.ts';
@@ -30,17 +26,9 @@ import {
   authLeadOf,
   isSameTtl,
 } from '../../state/comparison.ts';
-import { scanPuts } from '../../state/last-position.ts';
-import type { Pair } from '../../store/backend/backend.ts';
-import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { hasUnloggedKeys, hasUnloggedRows } from './unlogged.ts';
+import { comparePuts, FOREIGN_RECORDS_MIN, hasForeignRecords } from './foreign-records.ts';
 import { type DatabaseWitness, isCopy, type WalWitness } from './witnesses.ts';
-
-/** Number of records of a damaged database that are looked up in the result. */
-const COMPARED_RECORDS_MAX = 100_000;
-/** Number of differing records from which damage is not a likely cause. */
-const FOREIGN_RECORDS_MIN = 3;
 
 /** Records the losses that databases show. Returns the highest revision up to which another one confirms the source. */
 export async function auditDatabases(audit: AuditCase, source: ProvenSource | undefined): Promise<number> {
@@ -117,39 +105,11 @@ async function findForeignRecords(
   const { source } = audit.claim;
   // Only its directory ties a tree to the WAL of a restored member, and foreign records in the same file refute that tie.
   const isRestoredTree = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
-  // If its WAL is deleted, etcd begins a new one on the old database. An undamaged one is compared in full.
-  const isTieInDoubt = isRestoredTree || (proven?.index === 0 && database.damage !== undefined);
+  // If its WAL is deleted, etcd begins a new one on the old database. `restarts.ts` needs the position of that database.
+  const isTieInDoubt = isRestoredTree || (proven?.index === 0 && database.isOpen);
   if (member?.wal && audit.ownWals.has(member.wal) && !isTieInDoubt) return undefined;
   const message = `the readable records of ${name} are of another history`;
   return (await hasForeignRecords(database, audit)) ? { kind: 'history', message } : undefined;
-}
-
-/**
- * Returns whether the readable records of a database differ from the result in more than damage explains: one has
- * another key and another value at the same position, several have other keys, most have other values, or a
- * complete WAL has never written their keys, leases, users or roles.
- */
-async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<boolean> {
-  const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
-  const absent = new Set<string>();
-  let hasOtherWrite = false;
-  await comparePuts(database, audit, 0, ({ key, value, revision, own, isEqual }) => {
-    if (own) (isEqual ? equal : different).add(revision);
-    else absent.add(key);
-    const other = own && !isEqual ? keyValue.decode(own) : undefined;
-    if (!other || latin1(other.key) === key) return;
-    renamed.add(revision);
-    hasOtherWrite ||= compareBytes(other.value, value) !== 0 && !damageBetween(other.value, value);
-  });
-  const isExplained =
-    !hasOtherWrite &&
-    renamed.size < FOREIGN_RECORDS_MIN &&
-    different.size < Math.max(FOREIGN_RECORDS_MIN, equal.size);
-  const wal = [...audit.ownWals].find(
-    (one) => one.wal.whyIncomplete === undefined && one.wal.lastIndex >= audit.result.index,
-  )?.wal;
-  if (!isExplained || !wal) return !isExplained;
-  return (await hasUnloggedKeys(absent, wal, audit.pacer)) || (await hasUnloggedRows(database, wal, audit));
 }
 
 /** Names the keys for which a database that was not used, or not wholly, may have a better record than a PARTIAL result. */
@@ -217,44 +177,6 @@ function mayBeBranch(
   return !wals.some(
     ({ wal }) => wal.lastIndex >= result.index && leadsTo(wal, lastWrites, { index, term: schema?.term }),
   );
-}
-
-interface ComparedPut {
-  /** The key as `latin1`. */
-  key: string;
-  value: Uint8Array;
-  revision: number;
-  /** The record that the result has at this position. */
-  own: Uint8Array | undefined;
-  isEqual: boolean;
-}
-
-/** Looks up the readable puts after a revision in the result. A put can be visited more than once. */
-async function comparePuts(
-  { source, metas, damage, isTreeIntact }: DatabaseWitness,
-  { result, pacer }: AuditCase,
-  after: number,
-  onPut: (put: ComparedPut) => void,
-): Promise<void> {
-  let count = 0;
-  const compare = (row: Pair, revision: number): boolean => {
-    if (revision <= after) return true;
-    const own = result.rows.get('key', row.key);
-    const isEqual = own !== undefined && compareBytes(own, row.value) === 0;
-    const { key, value } = keyValue.decode(row.value);
-    onPut({ key: latin1(key), value, revision, own, isEqual });
-    return ++count < COMPARED_RECORDS_MAX;
-  };
-  // A page scan does not find a small bucket, which lies inside the root page.
-  if (metas) {
-    const visit = (record: RecordView, row: Pair): boolean =>
-      record.isTombstone || record.isEmpty || compare(row, record.main);
-    const older = isTreeIntact ? undefined : withOlderMeta(source, metas);
-    for (const file of older ? [source, older] : [source])
-      await eachRecord(new BoltView(file), { pacer }, visit).catch(ignoreDamage);
-  }
-  if (damage !== undefined)
-    await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
 }
 
 /** Returns a loss if the database is later than the result, or of a history that the result does not descend from. */
@@ -359,12 +281,7 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   }
   // Damage loses or alters rows. Only a member that was rolled back to a copy has other or later ones at an earlier entry.
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
-  // A higher auth revision confirms the other users or roles. The WAL has then lost an entry that the database had applied.
-  const hasLaterAccounts =
-    difference !== undefined &&
-    authLeadOf(state, result) > 0 &&
-    (isReordered || (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)) !== undefined);
-  const isBranch = hasLaterAccounts || (await hasForeignRecords(database, audit));
+  const isBranch = (isReordered && difference !== undefined) || (await hasForeignRecords(database, audit));
   if (!isBranch && (await isRefutedByWal(database, state, audit))) return false;
   const kind = isReordered ? 'history' : 'bucket';
   if (difference !== undefined)

@@ -400,7 +400,7 @@ async function replayAndCompare(
   const isCovered =
     source.witness?.isSealed !== false || [...audit.ownWals].some(({ wal }) => isFromStart(wal));
   const guards = isCovered && source.witness ? undefined : new GuardCheck(source);
-  let replayed = await replayLinks(links, source, audit, { guards });
+  let replayed = await replayLinks(links, source, audit, { onEntry: guards?.add.bind(guards) });
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
   if (first && (await isOutcomeShown(source, audit)))
@@ -536,12 +536,18 @@ export async function stateBeforeTail(
   return { ...state, term: links.at(-1)!.span.termAt(committedIndex) };
 }
 
+interface ReplayOptions {
+  keepsTxnReads?: boolean;
+  /** Receives each entry before it is applied. */
+  onEntry?: GuardCheck['add'] | undefined;
+}
+
 /** Returns undefined if an entry does not decode. */
 export async function replayLinks(
   links: readonly EntryLink[],
   source: PlacedState,
   { claim, pacer }: AuditCase,
-  { keepsTxnReads = false, guards }: { keepsTxnReads?: boolean; guards?: GuardCheck | undefined },
+  { keepsTxnReads = false, onEntry }: ReplayOptions,
 ): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {
   const rows = new Overlay(source.rows);
   const version = claim.targetVersion ?? dataVersionOf(source.schema, links[0]!.owner.wal);
@@ -557,7 +563,7 @@ export async function replayLinks(
   };
   function* select({ keys }: Applier): Generator<WalEntry> {
     for (const entry of linkedEntries(links)) {
-      guards?.add(entry, keys, rows);
+      onEntry?.(entry, keys, rows);
       yield entry;
     }
   }

@@ -42,7 +42,13 @@ const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
 };
 
 /** The errors with which a recovery may end. Damage in an input is never one. */
-const REFUSALS = ['agreement.cluster', 'mvcc.compacted', 'mvcc.future', 'recover.nothing', 'recover.until'];
+export const REFUSALS = [
+  'agreement.cluster',
+  'mvcc.compacted',
+  'mvcc.future',
+  'recover.nothing',
+  'recover.until',
+];
 
 export async function judge(recovery: Recovery, moment: Moment): Promise<Fault[]> {
   const { result, error } = recovery;

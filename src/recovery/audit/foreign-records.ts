@@ -1,0 +1,97 @@
+/** Compares the readable records of a database, which may be damaged, with the result. */
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { damageBetween } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { withOlderMeta } from '../../format/bolt/meta.ts';
+import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import { scanPuts } from '../../state/last-position.ts';
+import { namedKeys } from '../../state/losses.ts';
+import type { Pair } from '../../store/backend/backend.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import type { RecordView } from '../../store/mvcc/record.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
+import type { AuditCase } from './case.ts';
+import type { DatabaseWitness } from './witnesses.ts';
+
+/** Number of records of a damaged database that are looked up in the result. */
+const COMPARED_RECORDS_MAX = 100_000;
+/** Number of differing records from which damage is not a likely cause. */
+export const FOREIGN_RECORDS_MIN = 3;
+
+/**
+ * Returns whether the readable records of a database differ from the result in more than damage explains: one has
+ * another key and another value at the same position, several have other keys, most have other values, or a
+ * complete WAL has never written several of their keys.
+ */
+export async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<boolean> {
+  const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  const absent = new Set<string>();
+  let hasOtherWrite = false;
+  await comparePuts(database, audit, 0, ({ key, value, revision, own, isEqual }) => {
+    if (own) (isEqual ? equal : different).add(revision);
+    else absent.add(key);
+    const other = own && !isEqual ? keyValue.decode(own) : undefined;
+    if (!other || latin1(other.key) === key) return;
+    renamed.add(revision);
+    hasOtherWrite ||= compareBytes(other.value, value) !== 0 && !damageBetween(other.value, value);
+  });
+  return (
+    hasOtherWrite ||
+    renamed.size >= FOREIGN_RECORDS_MIN ||
+    different.size >= Math.max(FOREIGN_RECORDS_MIN, equal.size) ||
+    (await hasUnloggedKeys(absent, audit))
+  );
+}
+
+/** Returns whether no entry of a complete WAL writes several of these `latin1` keys. Removes the others from the set. */
+async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: AuditCase): Promise<boolean> {
+  const complete = [...ownWals].find(
+    ({ wal }) => wal.whyIncomplete === undefined && wal.lastIndex >= result.index,
+  );
+  if (!complete) return false;
+  for (const { key } of namedKeys(complete.wal.entries({ after: 0, upTo: Infinity }), 'conflict')) {
+    if (keys.size < FOREIGN_RECORDS_MIN) break;
+    keys.delete(latin1(key));
+    if (pacer.isDue()) await pacer.yieldIfDue();
+  }
+  return keys.size >= FOREIGN_RECORDS_MIN;
+}
+
+interface ComparedPut {
+  /** The key as `latin1`. */
+  key: string;
+  value: Uint8Array;
+  revision: number;
+  /** The record that the result has at this position. */
+  own: Uint8Array | undefined;
+  isEqual: boolean;
+}
+
+/** Looks up the readable puts after a revision in the result. A put can be visited more than once. */
+export async function comparePuts(
+  { source, metas, damage, isTreeIntact }: DatabaseWitness,
+  { result, pacer }: AuditCase,
+  after: number,
+  onPut: (put: ComparedPut) => void,
+): Promise<void> {
+  let count = 0;
+  const compare = (row: Pair, revision: number): boolean => {
+    if (revision <= after) return true;
+    const own = result.rows.get('key', row.key);
+    const isEqual = own !== undefined && compareBytes(own, row.value) === 0;
+    const { key, value } = keyValue.decode(row.value);
+    onPut({ key: latin1(key), value, revision, own, isEqual });
+    return ++count < COMPARED_RECORDS_MAX;
+  };
+  // A page scan does not find a small bucket, which lies inside the root page.
+  if (metas) {
+    const visit = (record: RecordView, row: Pair): boolean =>
+      record.isTombstone || record.isEmpty || compare(row, record.main);
+    const older = isTreeIntact ? undefined : withOlderMeta(source, metas);
+    for (const file of older ? [source, older] : [source])
+      await eachRecord(new BoltView(file), { pacer }, visit).catch(ignoreDamage);
+  }
+  if (damage !== undefined)
+    await scanPuts({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }, compare);
+}

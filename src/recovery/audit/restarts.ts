@@ -1,0 +1,161 @@
+/**
+ * Compares the replay with each database that has applied the same entries.
+ *
+ * A valid CRC shows that an entry was logged, but not that it was applied. If a WAL loses its end or is deleted, etcd restarts
+ * on a database that is ahead of it. The lost entries keep their effects, and the entries that reuse their indexes have none.
+ * So a WAL refutes a database only if no restart can have caused the difference. Each restart begins a new term.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { isDamagedCopy } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import {
+  ACCOUNT_BUCKETS,
+  findConflictingKeys,
+  findDifferentRow,
+  type PlacedState,
+  placeState,
+} from '../../state/comparison.ts';
+import { lastWritesOf, leadsTo, requestIn, rowsAt } from '../../state/shared-history.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
+import type { MvccStore } from '../../store/mvcc/store.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import type { AuditCase } from './case.ts';
+import { hasForeignRecords } from './foreign-records.ts';
+import { type EntryLink, linkEntries, type ProvenSource, replayLinks } from './source.ts';
+import type { DatabaseWitness } from './witnesses.ts';
+
+/** The replay up to the last entry of a database. It keeps the records that a compaction would delete. */
+interface History extends PlacedState {
+  /** The first revision of each term that has begun since the source. */
+  firstRevisions: readonly number[];
+}
+
+const CAUSE = 'so it is damaged, or etcd has restarted on a WAL that had lost entries';
+
+/** Records a loss for each database that differs from the replay at its own last entry, if a restart can be the cause. */
+export async function auditRestarts(audit: AuditCase, source: ProvenSource): Promise<void> {
+  const { witnesses, result, claim, losses } = audit;
+  if (result.index <= source.index || result.revision < source.revision) return;
+  let history: History | undefined = { ...source, firstRevisions: [] };
+  for (const database of witnesses.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {
+    const { name, schema, origin } = database;
+    const index = indexOf(database);
+    if (!schema || origin || index <= source.index) continue;
+    if (claim.until && isAheadOfWal(database, audit)) {
+      const message = `any key may be wrong: ${name} has applied entries that its WAL lacks, and is compacted`;
+      losses.push({ kind: 'values', message });
+    }
+    const links = linkEntries(history.index, { index, term: schema.term }, audit);
+    if (!links || !isTied(database, audit)) continue;
+    history = links.length > 0 ? await extend(history, links, audit) : history;
+    if (!history) return;
+    if (history.firstRevisions.length === 0) continue;
+    if (await differsInKeys(database, history, audit)) {
+      const message = `any key may be wrong: ${name} has other records than the WAL leads to, ${CAUSE}`;
+      losses.push({ kind: 'values', message });
+    }
+    if (await differsInAccess(database, history, audit).catch(ignoreDamage)) {
+      const message = `${name} has other leases, users or roles than the WAL leads to, ${CAUSE}`;
+      losses.push({ kind: 'bucket', message });
+    }
+  }
+}
+
+const indexOf = ({ schema }: DatabaseWitness): number => schema?.consistentIndex ?? 0;
+
+/** Returns whether a database lacks the records that could confirm the result, and its WAL lacks its last entry. */
+function isAheadOfWal(
+  { name, source, member, damage, index }: DatabaseWitness,
+  { ownWals, result }: AuditCase,
+): boolean {
+  if (damage !== undefined || !member?.wal || !ownWals.has(member.wal)) return false;
+  const { wal, endLoss } = member.wal;
+  const { term, compactRevision } = placeState(new BoltView(source), name);
+  const hasOtherTerm = term !== undefined && (wal.termAt(index) ?? term) !== term;
+  const isAhead = hasOtherTerm || (index > wal.lastIndex && endLoss === undefined);
+  return isAhead && index > wal.lastForcedIndex && compactRevision > result.revision;
+}
+
+/** Returns whether a directory or a common write shows that the database has applied the entries of the result's WALs. */
+function isTied({ source, member, schema, revision }: DatabaseWitness, { ownWals }: AuditCase): boolean {
+  const { consistentIndex: index = 0, term } = schema!;
+  if (member?.wal && ownWals.has(member.wal)) return true;
+  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  // Without a term, the database may have applied the entries that have replaced a tail.
+  return [...ownWals].some(
+    ({ wal }) => (term !== undefined || index <= wal.commit) && leadsTo(wal, lastWrites, { index, term }),
+  );
+}
+
+/** Applies more entries. Returns undefined if one does not decode. */
+async function extend(
+  history: History,
+  links: readonly EntryLink[],
+  audit: AuditCase,
+): Promise<History | undefined> {
+  const firstRevisions = [...history.firstRevisions];
+  let term = history.term ?? links[0]!.span.termAt(history.index);
+  const onEntry = (entry: WalEntry, keys: MvccStore): void => {
+    if (entry.term !== term) firstRevisions.push(keys.revision + 1);
+    term = entry.term;
+  };
+  const keeping = { ...audit, claim: { ...audit.claim, keepsHistory: true } };
+  const replayed = await replayLinks(links, history, keeping, { keepsTxnReads: true, onEntry });
+  if (!replayed) return undefined;
+  return { ...placeState(replayed.rows, 'the replay'), index: links.at(-1)!.upTo, term, firstRevisions };
+}
+
+async function differsInAccess(
+  { source, schema }: DatabaseWitness,
+  history: History,
+  { ownWals, pacer }: AuditCase,
+): Promise<boolean> {
+  const views = [new Overlay(new BoltView(source)), new Overlay(history.rows)] as const;
+  let isAuthCompared = true;
+  // etcd 3.4 stores leases and the switch for authentication ahead of its consistent index.
+  for (const { wal } of schemaTraitsOf(schema!).keepsBucketsCurrent ? [] : ownWals)
+    for (const entry of wal.entries({ after: history.index, upTo: Infinity })) {
+      const { leaseGrant, leaseRevoke, authEnable, authDisable } = requestIn(entry) ?? {};
+      const lease = leaseGrant ?? leaseRevoke;
+      if (lease) for (const view of views) view.delete('lease', leaseKey(lease.id));
+      if (authEnable ?? authDisable) isAuthCompared = false;
+    }
+  if (isAuthCompared && schema!.isAuthEnabled !== history.schema.isAuthEnabled) return true;
+  return (await findDifferentRow(...views, ['lease', ...ACCOUNT_BUCKETS], pacer)) !== undefined;
+}
+
+/**
+ * Returns whether the keys differ in a way that a restart can cause. A lost or skipped write shows in the first revision after
+ * the restart. If the database does not have that revision as it was logged, only one damaged record counts as damage.
+ */
+async function differsInKeys(
+  database: DatabaseWitness,
+  history: History,
+  audit: AuditCase,
+): Promise<boolean> {
+  const isForeign = (): Promise<boolean> => hasForeignRecords(database, { ...audit, result: history });
+  if (database.damage !== undefined) return await isForeign();
+  const state = placeState(new BoltView(database.source), database.name);
+  const conflicts = await findConflictingKeys(state, history, audit);
+  if (conflicts.size === 0 && state.revision === history.revision) return false;
+  if (state.revision > history.revision || (await isForeign())) return true;
+  const isAsLogged = (revision: number): boolean =>
+    isDeepStrictEqual(rowsAt(state.rows, revision), rowsAt(history.rows, revision));
+  if (history.firstRevisions.every(isAsLogged)) return false;
+
+  let alteredCount = 0;
+  await eachRecord(state.rows, { pacer: audit.pacer }, (_, { key, value }) => {
+    const logged = history.rows.get('key', key);
+    if (!logged || compareBytes(logged, value) === 0) return;
+    alteredCount++;
+    if (!isDamagedCopy(logged, value)) return;
+    for (const record of [logged, value]) conflicts.delete(latin1(keyValue.decode(record).key));
+  });
+  return alteredCount !== 1 || conflicts.size > 0 || state.revision < history.revision;
+}
