@@ -44,8 +44,10 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
       return reportAccess('the WAL', audit);
-    // Only a replay with the keys shows whether etcd has refused an absent write.
-    const mayBeRefused = [...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal);
+    // Only a replay with the keys shows which writes etcd has refused. The alarms and the auth revision decide that too.
+    const mayBeRefused =
+      [...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal) ||
+      (derived && (await findDifferentRow(result.rows, derived.rows, ['auth', 'alarm'], audit.pacer)));
     const withKeys = mayBeRefused && (await deriveFrom(empty, audit, { after: 0 }));
     if (withKeys) {
       absentWrites.clear();

@@ -15,9 +15,15 @@ import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
+import {
+  type EffectiveWal,
+  type EntryRange,
+  type EntrySpan,
+  isCertainSpan,
+  type WalEntry,
+} from '../../member/effective-wal.ts';
 import { type RejectedEntry, type Replay, replayEntries } from '../../member/replay.ts';
+import { RESTORE_TERM } from '../../member/start.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import {
   compareWals,
@@ -295,12 +301,16 @@ function findFork(
 
 /** Two restores keep the ids and repeat the indexes, and an application repeats its first writes after each of them. */
 async function findWeakTie(
-  [first]: readonly EntryLink[],
+  links: readonly EntryLink[],
   { witness, rows, index, revision }: ProvenSource,
   { witnesses, pacer }: AuditCase,
 ): Promise<string | undefined> {
-  if (!witness || witness.member || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored)
-    return undefined;
+  const [first] = links;
+  if (!witness || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored) return undefined;
+  if (witness.member) {
+    const isUnstarted = first.span.termAt(index) === RESTORE_TERM && countWrites(linkedEntries(links)) > 0;
+    return isUnstarted ? 'it has applied no entry since its restore, and may be from another one' : undefined;
+  }
   // The database beside the WAL holds the restored records, and is compared with the result.
   const isWitnessed = ({ member, damage, revision: own }: DatabaseWitness): boolean =>
     member !== undefined && member === first.owner.member && damage === undefined && own >= revision;
@@ -396,9 +406,11 @@ async function replayAndCompare(
     audit.guessedIndex = reapplied;
     return void losses.push({ kind: 'entries', message });
   }
-  // A complete WAL derives the users and roles a second time.
+  // From etcd 3.5, a complete WAL derives the users, roles and alarms a second time.
   const isCovered =
-    source.witness?.isSealed !== false || [...audit.ownWals].some(({ wal }) => isFromStart(wal));
+    source.witness?.isSealed !== false ||
+    (schemaTraitsOf(source.schema).keepsBucketsCurrent &&
+      [...audit.ownWals].some(({ wal }) => isFromStart(wal)));
   const guards = isCovered && source.witness ? undefined : new GuardCheck(source);
   let replayed = await replayLinks(links, source, audit, { onEntry: guards?.add.bind(guards) });
   if (!replayed) return 'an entry does not decode';
@@ -411,20 +423,21 @@ async function replayAndCompare(
     audit.guessedIndex = first.index;
     return void losses.push({ kind: 'entries', message });
   }
-  const firstRefusedBy = (wanted: Restriction): number | undefined =>
-    replayed!.rejected.find(({ restriction }) => restriction === wanted)?.index;
+  const refusedBy = (wanted: Restriction): number[] =>
+    replayed!.rejected.flatMap(({ restriction, index }) => (restriction === wanted ? index : []));
   const name = source.witness?.name;
-  const outdated = firstRefusedBy('auth-revision');
-  if (outdated && !(await isAuthRevisionConfirmed(links, source, pacer))) {
-    const message = `etcd may have applied entry ${outdated}: only the auth revision of ${name} refuses it, and no entry confirms that revision`;
-    audit.guessedIndex = outdated;
+  const outdated = source.witness?.isSealed === false ? refusedBy('auth-revision') : [];
+  const countsChanges = isCovered || outdated.length === 1;
+  if (outdated.length > 0 && !(await isAuthRevisionConfirmed(links, source, { countsChanges, pacer }))) {
+    const message = `etcd may have applied entry ${outdated[0]}: only the auth revision of ${name} refuses it, and no entry confirms that revision`;
+    audit.guessedIndex = outdated[0];
     return void losses.push({ kind: 'entries', message });
   }
   // If its WAL is deleted, etcd begins a new one on the old database.
   if (!source.witness && guards!.isRenumbered)
     return 'no guard holds, so the WAL probably began on a database with keys';
   if (guards && !isCovered && !first) reportGuards(guards, source, audit);
-  const [denied, blocked] = isCovered ? [] : [firstRefusedBy('permission'), firstRefusedBy('alarm')];
+  const [denied, blocked] = isCovered ? [] : [refusedBy('permission')[0], refusedBy('alarm')[0]];
   if (denied) audit.limits.push(`only the roles in ${name} show that etcd refused entry ${denied}`);
   if (blocked && !areAlarmsLogged(links[0]!, source))
     audit.doubt ??= `only the alarms in ${name} show that etcd refused entry ${blocked}`;
@@ -456,20 +469,23 @@ function reportGuards(
   if (first.damagedKey) audit.keys.push({ key: first.damagedKey, doubt: 'conflict' });
 }
 
-/** Returns whether a checksum covers the auth revision of the source, or its clients and their changes have reached it. */
+/**
+ * Returns whether a client has seen the auth revision of the source. With `countsChanges`, it suffices that the logged changes
+ * reach it. That is weaker, because a change may have failed.
+ */
 async function isAuthRevisionConfirmed(
   links: readonly EntryLink[],
-  { witness, schema, index }: ProvenSource,
-  pacer: Pacer,
+  { schema, index }: ProvenSource,
+  { countsChanges, pacer }: { countsChanges: boolean; pacer: Pacer },
 ): Promise<boolean> {
-  if (!witness || witness.isSealed) return true;
   const { span } = links[0]!;
   let reached = 1;
   for (const entry of span.entries({ after: 0, upTo: span.lastIndex })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const request = requestIn(entry);
     reached = Math.max(reached, request?.header?.authRevision ?? 0);
-    if (entry.index <= index && ACCOUNT_WRITES.some((name) => request?.[name])) reached++;
+    const isChange = !request?.authEnable && ACCOUNT_WRITES.some((name) => request?.[name]);
+    if (isChange && entry.index <= index && countsChanges) reached++;
   }
   return reached >= (schema.authRevision ?? 0);
 }

@@ -7,8 +7,9 @@ import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { put } from '../../store/apply/state-machine.ts';
-import { sealed } from '../../store/database-builder.ts';
+import { sealed, text } from '../../store/database-builder.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember } from '../../support/simulated-member.ts';
@@ -69,3 +70,37 @@ test('accepts the backup of a restore whose last write the member has repeated a
   const [dataDir] = await restoredWith(t, backup, [...puts(3), put('later')]);
   assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
 });
+
+test('does not continue the database of a restore that has never started', async (t) => {
+  const [backup, other] = [join(scratch(t), 'backup.db'), join(scratch(t), 'other.db')];
+  const member = await SimulatedMember.start(t);
+  writeFileSync(backup, sealed(await member.commit()));
+  member.apply(put('only in the other backup'));
+  writeFileSync(other, sealed(await member.commit()));
+  const [dataDir] = await restoredWith(t, backup, puts(3));
+  const unstarted = join(scratch(t), 'unstarted');
+  await restoreSnapshot(other, { target: { dataDir: unstarted }, bump: 0, token: 'same' }, plainContext());
+  writeFileSync(databasePath(dataDir), readFileSync(databasePath(unstarted)));
+  assert.equal((await recover([dataDir], {}, plainContext())).verdict, 'PARTIAL');
+});
+
+for (const [wal, firstIndex] of [
+  ['a complete', 1],
+  ['a purged', 4],
+] as const)
+  test(`does not refuse writes by an auth revision that a failed change seems to explain, with ${wal} WAL`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    const root = { authUserAdd: { name: 'root', options: { noPassword: true } } };
+    member.apply(
+      ...puts(3),
+      root,
+      root,
+      { authUserGrantRole: { user: 'root', role: 'root' } },
+      { authEnable: {} },
+    );
+    const header = { id: 1n, username: 'root', authRevision: member.applier.users.revision };
+    member.backend.put('auth', text('authRevision'), encodeIndex(header.authRevision + 1));
+    for (const request of puts(2)) member.append({ ...request, header });
+    const { verdict } = await recover([await member.directory({ firstIndex })], {}, plainContext());
+    assert.equal(verdict, 'PARTIAL');
+  });
