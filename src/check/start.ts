@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { ErrorCode, Severity } from '../errors.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
-import { type MemberState, memberStateOf, startIndex } from '../member/member-state.ts';
+import { type MemberState, memberStateOf, snapAt, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
@@ -48,6 +48,7 @@ export async function judgeStart(
     const obstacle =
       obstacleInReceived(version, received.get(start)) ??
       misnamedSegment(start, scan) ??
+      foreignSnapshot(start, member, scan) ??
       obstacleTo(version, start, member);
     if (obstacle !== undefined) return { version, obstacle };
     return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
@@ -97,6 +98,16 @@ function misnamedSegment(start: number, { wal }: WalScan): string | undefined {
   const chosen = wal.segments.findLastIndex(({ index }) => index <= start);
   if (!next || wal.segments.findIndex(({ path }) => path === next.at.file) >= chosen) return undefined;
   return `it would begin with ${basename(wal.segments[chosen]!.path)}, but entry ${next.index} is in an earlier segment`;
+}
+
+/** Returns an obstacle if the raft snapshot at `start` lists neither this member nor one that the database knows. */
+function foreignSnapshot(start: number, member: MemberState, { wal }: WalScan): string | undefined {
+  const { members, removedMembers } = member.schema;
+  const known = [wal.reader.metadata?.nodeId, ...members.map(({ id }) => id), ...removedMembers];
+  const snap = snapAt(start, member);
+  const listed = snap?.store?.members ?? [];
+  const isForeign = listed.length > 0 && !listed.some(({ id }) => known.includes(id));
+  return isForeign && members.length > 0 ? `${snap!.name} lists the members of another cluster` : undefined;
 }
 
 /**

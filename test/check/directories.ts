@@ -174,12 +174,12 @@ export function plantMember(directory: string, spec: MemberSpec = {}): string {
   return member;
 }
 
-export function snapFile(snap: { index: number; term: number }): Uint8Array {
+export function snapFile(snap: { index: number; term: number }, member = MEMBER): Uint8Array {
   const data = encodeV2Store(
-    { members: [MEMBER], removedMembers: [], clusterVersion: '3.5.0' },
+    { members: [member], removedMembers: [], clusterVersion: '3.5.0' },
     { style: 'live' },
   );
-  const confState = { voters: [MEMBER.id], autoLeave: false };
+  const confState = { voters: [member.id], autoLeave: false };
   return encodeSnapFile({ data, metadata: { confState, ...snap } }, { zeros: 'write' });
 }
 

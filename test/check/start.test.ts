@@ -5,9 +5,10 @@ import { describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
-import { type DatabaseSpec, metaRows, text } from '../store/database-builder.ts';
+import { formatSnapName } from '../../src/format/snap/file.ts';
+import { type DatabaseSpec, MEMBER, metaRows, text } from '../store/database-builder.ts';
 import { scratch } from '../support/scratch.ts';
-import { type MemberSpec, plant, plantMember, SEGMENT_0, unpackSparsely } from './directories.ts';
+import { type MemberSpec, plant, plantMember, SEGMENT_0, snapFile, unpackSparsely } from './directories.ts';
 
 /** A snapshot record at 15, and a WAL whose segment before entry 12 can be purged. */
 const PURGED: MemberSpec = { log: { cutAt: 12, snapshots: [{ index: 15, term: 2 }] } };
@@ -207,4 +208,13 @@ describe('a server could not start', () => {
     const { verdict, starts } = await verify(plant(t, { database: schema('3.9.0', '3.9.0') }).directory);
     assert.deepEqual([verdict, starts], ['UNCHECKED', []]);
   });
+});
+
+test('does not start from a raft snapshot of another cluster', async (t) => {
+  const directory = scratch(t);
+  const place = { index: 15, term: 2 };
+  const path = join(plantMember(directory, PURGED), 'snap', formatSnapName(place));
+  writeFileSync(path, snapFile(place, { ...MEMBER, id: 7n }));
+  const { starts } = await verify(directory);
+  assert.ok(starts.every(({ obstacle }) => obstacle?.endsWith('lists the members of another cluster')));
 });
