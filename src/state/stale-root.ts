@@ -11,6 +11,7 @@ import { dataVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { replayWal } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
+import { RESTORE_TERM } from '../member/start.ts';
 import { THROWAWAY_PASSWORD_COST } from '../store/apply/users.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
@@ -30,6 +31,8 @@ export async function hasStaleRoot(source: Source, wal: EffectiveWal, pacer: Pac
     if (isForeignWal({ schema: live, wal }) && !isForeignWal({ schema: older.schema, wal })) return true;
     const { consistentIndex = 0 } = live;
     if (older.index <= consistentIndex) return false;
+    // A restore lowers the index in its last commit, and keeps the records.
+    if (live.term === RESTORE_TERM && older.revision <= placeState(rows, source.name).revision) return false;
     if (consistentIndex + 1 < wal.firstIndex) return true;
     await assertUndamaged(olderSource, pacer);
     const { revision } = await replayWal(rows, wal, {
