@@ -131,31 +131,45 @@ async function differsInAccess(
 }
 
 /**
- * Returns whether the keys differ in a way that a restart can cause. A lost or skipped write shows in the first revision after
- * the restart. If the database does not have that revision as it was logged, only one damaged record counts as damage.
+ * Returns whether the keys differ in a way that a restart can cause. Damage alters one record, or loses records and brings old
+ * ones back. A lost write leaves an unlogged record or shifts the later ones, and the first write after the restart is skipped.
  */
 async function differsInKeys(
   database: DatabaseWitness,
   history: History,
   audit: AuditCase,
 ): Promise<boolean> {
-  const isForeign = (): Promise<boolean> => hasForeignRecords(database, { ...audit, result: history });
-  if (database.damage !== undefined) return await isForeign();
+  if (database.damage !== undefined) return await hasForeignRecords(database, { ...audit, result: history });
   const state = placeState(new BoltView(database.source), database.name);
   const conflicts = await findConflictingKeys(state, history, audit);
   if (conflicts.size === 0 && state.revision === history.revision) return false;
-  if (state.revision > history.revision || (await isForeign())) return true;
-  const isAsLogged = (revision: number): boolean =>
-    isDeepStrictEqual(rowsAt(state.rows, revision), rowsAt(history.rows, revision));
-  if (history.firstRevisions.every(isAsLogged)) return false;
+  // In a copy of a running member, the records can be ahead of the consistent index.
+  if (state.revision > history.revision) return !(await sharesRecords(state, audit));
 
-  let alteredCount = 0;
+  let [alteredCount, isUnlogged] = [0, false];
   await eachRecord(state.rows, { pacer: audit.pacer }, (_, { key, value }) => {
     const logged = history.rows.get('key', key);
-    if (!logged || compareBytes(logged, value) === 0) return;
-    alteredCount++;
-    if (!isDamagedCopy(logged, value)) return;
-    for (const record of [logged, value]) conflicts.delete(latin1(keyValue.decode(record).key));
+    if (logged && compareBytes(logged, value) === 0) return true;
+    isUnlogged = !logged || !isDamagedCopy(logged, value) || ++alteredCount > 1;
+    if (!isUnlogged) conflicts.delete(keyOf(logged!));
+    return !isUnlogged;
   });
-  return alteredCount !== 1 || conflicts.size > 0 || state.revision < history.revision;
+  const isShifted = alteredCount > 0 && state.revision < history.revision;
+  const mayBeSkipped = (revision: number): boolean => {
+    const logged = rowsAt(history.rows, revision) ?? [];
+    if (isDeepStrictEqual(logged, rowsAt(state.rows, revision))) return false;
+    return revision > state.revision || logged.some(({ value }) => conflicts.has(keyOf(value)));
+  };
+  return isUnlogged || isShifted || history.firstRevisions.some(mayBeSkipped);
 }
+
+/** Returns whether a state and the result have the same records, as far as the earlier one reaches. */
+async function sharesRecords(state: PlacedState, audit: AuditCase): Promise<boolean> {
+  const { result } = audit;
+  const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
+  return (
+    later.compactRevision <= earlier.revision && (await findConflictingKeys(earlier, later, audit)).size === 0
+  );
+}
+
+const keyOf = (record: Uint8Array): string => latin1(keyValue.decode(record).key);
