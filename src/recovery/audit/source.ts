@@ -303,12 +303,16 @@ function findFork(
 async function findWeakTie(
   links: readonly EntryLink[],
   { witness, rows, index, revision }: ProvenSource,
-  { witnesses, pacer }: AuditCase,
+  { witnesses, result, pacer }: AuditCase,
 ): Promise<string | undefined> {
   const [first] = links;
   if (!witness || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored) return undefined;
   if (witness.member) {
-    const isUnstarted = first.span.termAt(index) === RESTORE_TERM && countWrites(linkedEntries(links)) > 0;
+    // In etcd 3.4, the consistent index stays at the restore until a key is written.
+    const { keepsBucketsCurrent } = schemaTraitsOf(result.schema);
+    const isUnstarted =
+      first.span.termAt(index) === RESTORE_TERM &&
+      (keepsBucketsCurrent ? countWrites(linkedEntries(links)) > 0 : result.revision > revision);
     return isUnstarted ? 'it has applied no entry since its restore, and may be from another one' : undefined;
   }
   // The database beside the WAL holds the restored records, and is compared with the result.

@@ -240,9 +240,17 @@ describe('edit of a data directory', () => {
     const file = copyMember(scratch(t), restoredMemberDir(RESTORED[2]));
     const { revision } = await edit({ file }, { disarm: true });
     const data = internalRaftRequest.encode({ header: { id: 1n }, ...put('last', 'v') });
-    appendTo(file, (writer) => writer.entry({ type: 0, term: 1, index: 4, data }));
+    const database = join(file, 'member', 'snap', 'db');
+    const started = await SimulatedMember.open(t, 0n, readFileSync(database));
+    const election = { type: 0, term: 2, index: 4, data: new Uint8Array() };
+    started.applier.apply(election);
+    writeFileSync(database, await started.commit());
+    appendTo(file, (writer) => {
+      writer.entry(election).state({ term: 2, vote: 0n, commit: 4 });
+      writer.entry({ ...election, index: 5, data });
+    });
     const report = await edit({ file }, { disarm: true });
-    assert.deepEqual([report.appliedIndex, report.revision], [4, revision + 1]);
+    assert.deepEqual([report.appliedIndex, report.revision], [5, revision + 1]);
   });
 
   test('refuses to guess which of two permissions of a key a grant replaces in a large role', async (t) => {
