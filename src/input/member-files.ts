@@ -4,8 +4,13 @@ import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError, UsageError } from '../errors.ts';
-import { containerOf } from '../format/archive/container.ts';
-import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import {
+  type EntryKind,
+  kindOfPath,
+  MEMBER_DIRECTORY,
+  SNAP_DIRECTORY,
+  WAL_DIRECTORY,
+} from '../format/datadir.ts';
 import { parseReceivedName, parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
@@ -26,6 +31,9 @@ export interface InputFiles {
 /** Enough for `DATE/HOST/member/wal/SEGMENT`. */
 const SEARCH_DEPTH = 5;
 const MEMBER_PARTS = [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY];
+const KINDS_WITHOUT_KEYS: readonly EntryKind[] = ['snapshot', 'broken-snapshot', 'next-segment'];
+/** Returns whether a byte is a control character below the tab, which text does not have. */
+const isBinary = (byte: number): boolean => byte < 0x09;
 
 /** Throws `kind.unknown` for a directory without a file of etcd, and `io.` errors. */
 export function listMemberFiles(input: OpenedInput): InputFiles {
@@ -57,20 +65,23 @@ export function listUnusedData(input: OpenedInput): string[] {
   const { databases, segments, walDir, snapDir } = listMemberFiles(input);
   if (input.isFile) return [];
   const folders = [input.path, walDir, ...(snapDir === undefined ? [] : [dirname(snapDir), snapDir])];
-  const files = [...segments, ...listRenamedSegments(walDir)].map(({ path }) => path);
+  const renamed = listRenamedSegments(walDir).filter(({ path }) => isSegment(headOf(path)));
+  const files = [...segments, ...renamed].map(({ path }) => path);
   const used = new Set([...folders, ...databases, ...files].map((path) => resolve(path)));
   const paths = folders.filter(isDirectory).flatMap((one) => listNames(one).map((name) => join(one, name)));
-  return [...new Set(paths)].filter(
-    (path) => !used.has(resolve(path)) && kindOfPath(path) !== 'next-segment' && mayHoldData(path),
-  );
+  return [...new Set(paths)].filter((path) => !used.has(resolve(path)) && mayHoldData(path));
 }
 
-/** Returns whether a file is a database, a segment or an archive, or a directory has such files in its first levels. */
+/**
+ * Returns whether a file can hold keys, or a directory has such files in its first levels. Damage and unknown formats hide
+ * the type of a file, so only text and etcd's other files are ruled out.
+ */
 export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
   try {
     if (isFile(path)) {
-      const isWal = parseSegmentName(basename(path)) !== undefined || isSegment(headOf(path));
-      return isWal || isBackup(path) || containerOf(path) !== undefined;
+      const kind = kindOfPath(path);
+      if (kind === 'segment' || isBackup(path)) return true;
+      return !KINDS_WITHOUT_KEYS.includes(kind) && headOf(path).some(isBinary);
     }
     const names = depth > 0 && isDirectory(path) ? listNames(path) : [];
     return names.some((name) => MEMBER_PARTS.includes(name) || mayHoldData(join(path, name), depth - 1));

@@ -2,6 +2,7 @@
 import { resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
+import { isFile } from '../../bytes/disk/directory.ts';
 import { FileSource, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { ascending, compareBytes } from '../../bytes/memory/order.ts';
@@ -91,8 +92,9 @@ export class Witnesses implements Disposable {
         inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
       for (const path of sorted.flatMap(listUnusedData)) {
         if (holdsInput(path)) continue;
-        if (holdsDatabase(path)) witnesses.unused.set(path, await readPosition(path, pacer));
-        else witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
+        if (isFile(path)) witnesses.unused.set(path, await readPosition(path, pacer));
+        if (!holdsDatabase(path))
+          witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
       }
       return witnesses;
     } catch (error) {

@@ -64,3 +64,21 @@ test('is COMPLETE beside another member directory only if that is an input too',
   ]);
   assert.equal((await plan(dataDir, old)).verdict, 'COMPLETE');
 });
+
+test('doubts a member beside a later copy without meta pages', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  const bytes = readFileSync(databasePath(later));
+  writeFileSync(
+    `${databasePath(dataDir)}.bak`,
+    bytes.fill(0, 0, 2 * readMetas(new MemorySource(bytes)).pageSize),
+  );
+  await assertDoubted(/db.bak reaches revision 102/, dataDir);
+});
+
+test('ignores text in a data directory, but not a file of an unknown format', async (t) => {
+  const [dataDir] = await directories(t, put('later'));
+  writeFileSync(join(dataDir, 'config'), 'name: m1\n');
+  assert.equal((await plan(dataDir)).verdict, 'COMPLETE');
+  writeFileSync(join(dataDir, 'old'), Uint8Array.of(0xaa, 0, 1, 2));
+  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
+});
