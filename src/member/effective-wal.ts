@@ -93,6 +93,8 @@ export class EffectiveWal {
   isRestored = false;
   /** The entries that follow damage. Their CRC continues that of a lost record, so it cannot be checked. */
   readonly unverifiedIndexes: number[] = [];
+  /** The last term in which the member has voted for each candidate, by member id. */
+  readonly votes = new Map<bigint, number>();
   /** Whether damage was found after the last entry so far. */
   isEndDamaged = false;
   #runs: Run[] = [];
@@ -289,7 +291,8 @@ export class EffectiveWal {
   }
 
   /** Accepts the commit index, unless lost records or a received snapshot may have replaced the entries so far. */
-  #addState({ term, commit }: HardState): void {
+  #addState({ term, vote, commit }: HardState): void {
+    this.votes.set(vote, term);
     const isContinuous = !this.isEndDamaged && !this.#pendingSnapshot;
     if (isContinuous || term === this.#runs.at(-1)?.term) this.#runsCommit = commit;
   }

@@ -98,7 +98,10 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   const lastChange = Math.max(0, ...changes.filter((index) => index <= result.index));
   // A WAL that nothing ties to the result may be of a later restore. One that ends before the last change of the members
   // may be an old copy, because that change can have needed its vote.
-  const tied = ends.filter((one) => (!isProven || audit.ownWals.has(one)) && one.wal.lastIndex >= lastChange);
+  const tied = ends.filter(
+    (one) =>
+      (!isProven || audit.ownWals.has(one)) && one.wal.lastIndex >= lastChange && !hasRunLater(one, wals),
+  );
   const preallocated = tied.filter(({ wal }) => wal.reader.end!.verdict !== 'end');
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
   if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
@@ -115,6 +118,12 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   else if (!isMajority(preallocated, withPromotedLearners(result.schema)))
     limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
+}
+
+/** Returns whether another WAL has voted for the member in a term that its own WAL lacks. A candidate logs its term first. */
+function hasRunLater({ wal: { reader } }: WalWitness, wals: readonly WalWitness[]): boolean {
+  const id = reader.metadata?.nodeId;
+  return wals.some(({ wal }) => id !== undefined && (wal.votes.get(id) ?? 0) > (reader.state?.term ?? 0));
 }
 
 /** Returns a sentence for each unused database that is later than the result. */

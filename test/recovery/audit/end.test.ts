@@ -3,12 +3,16 @@ import { appendFileSync, mkdirSync, readFileSync, truncateSync, writeFileSync } 
 import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { encodeMember } from '../../../src/format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
+import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { put } from '../../store/apply/state-machine.ts';
-import { endOf } from '../../support/member-copy.ts';
+import { MEMBER } from '../../store/database-builder.ts';
+import { appendTo, endOf } from '../../support/member-copy.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
 
@@ -63,7 +67,12 @@ test('does not take the end of a truncated file for the end of the WAL', async (
 
 test('is not COMPLETE beside an archive that is not read', async (t) => {
   const member = await started(t);
-  for (const name of ['member/snap/db.gz', 'member.tar.gz', 'old/later.tgz']) {
+  for (const name of [
+    'member/snap/db.gz',
+    'member.tar.gz',
+    'old/later.tgz',
+    `member/wal/${formatSegmentName({ sequence: 1, index: 9 })}.gz`,
+  ]) {
     const dataDir = await member.directory();
     mkdirSync(dirname(join(dataDir, name)), { recursive: true });
     writeFileSync(join(dataDir, name), gzipSync(await member.commit()));
@@ -94,4 +103,20 @@ test('accepts a database from the leader whose free pages hold later records', a
   writeFileSync(snapPath(dataDir, receivedName(index)), later);
   const { verdict, revision } = await plan(dataDir);
   assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision - 1]);
+});
+
+test('does not count the WAL of a member that was a candidate in a later term', async (t) => {
+  const members = [await SimulatedMember.open(t, MEMBER.id), await SimulatedMember.open(t, 7n)];
+  for (const member of members) {
+    for (const id of [MEMBER.id, 7n, 8n]) {
+      const context = encodeMember({ ...MEMBER, id, peerUrls: [`http://m${id}:2380`] });
+      member.applier.apply(member.append(confChange.encode({ nodeId: id, context }), ENTRY_TYPE.confChange));
+    }
+    member.apply({ clusterVersionSet: { ver: '3.6.0' } }, ...puts(3));
+  }
+  const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
+  const verdict = async (): Promise<string> => (await recover(dataDirs, {}, plainContext())).verdict;
+  assert.equal(await verdict(), 'COMPLETE');
+  appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: members[0]!.lastIndex }));
+  assert.equal(await verdict(), 'CONSISTENT');
 });
