@@ -1,7 +1,14 @@
 /** Finds how far a damaged database had got, from all of its pages. */
 import type { Source } from '../bytes/disk/source.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { eachPage, isReadableLeaf, type PagedFile, withOverflow } from '../format/bolt/page-scan.ts';
+import {
+  eachPage,
+  isPageStart,
+  isReadableBranch,
+  isReadableLeaf,
+  type PagedFile,
+  withOverflow,
+} from '../format/bolt/page-scan.ts';
 import type { Page } from '../format/bolt/page.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
@@ -24,6 +31,7 @@ export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
   const last = { revision: 0, index: 0 };
   const record = new RecordView();
   await eachPage(file, undefined, (page) => {
+    if (isReadableBranch(page)) last.revision = Math.max(last.revision, lastSeparatorIn(page, file, record));
     if (!isReadableLeaf(page)) return;
     // The first page counts on its own too, because a lost overflow page refutes none of its records.
     const parts = new Set([page, withOverflow(page, page.count, file)]);
@@ -74,6 +82,21 @@ function lastRevisionIn(page: Page, record: RecordView): number {
     if (record.main <= last + 1 || isOnlyTombstones || isConfirmed()) last = Math.max(last, record.main);
   }
   return last;
+}
+
+/**
+ * Returns the highest revision in a branch page whose keys are revisions in order, or 0. The order does not reveal a flipped
+ * bit in the last key, so that key counts only if its child is lost.
+ */
+function lastSeparatorIn(page: Page, { source, pageSize }: PagedFile, record: RecordView): number {
+  let [previous, last] = [0, 0];
+  for (let i = 0; i < page.count; i++) {
+    const [start, size] = [page.branchKeyStart(i), page.branchKeySize(i)];
+    if (start + size > page.start + page.size || record.decodeRevision(page.bytes, start, size)) return 0;
+    if (record.main < last) return 0;
+    [previous, last] = [last, record.main];
+  }
+  return isPageStart(source, page.childId(page.count - 1) * pageSize, pageSize) ? previous : last;
 }
 
 /** Finds the row in a leaf of bucket `meta`, or in a root page that holds this bucket inline. */

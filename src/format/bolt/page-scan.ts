@@ -85,9 +85,13 @@ export async function eachPageOutsideValues(
 }
 
 /** Returns whether the page has the header of a leaf, and holds all of its element headers. */
-export function isReadableLeaf(page: Page): boolean {
-  const hasRoom = HEADER_SIZE + page.count * ELEMENT_SIZE <= page.size;
-  return page.selfId === page.id && page.isLeaf && page.count > 0 && hasRoom;
+export const isReadableLeaf = (page: Page): boolean => page.isLeaf && hasElements(page);
+
+/** Like {@link isReadableLeaf}, for a branch. */
+export const isReadableBranch = (page: Page): boolean => page.isBranch && hasElements(page);
+
+function hasElements({ selfId, id, count, size }: Page): boolean {
+  return selfId === id && count > 0 && HEADER_SIZE + count * ELEMENT_SIZE <= size;
 }
 
 /** Returns the number of pages that the first `count` elements of a leaf need. */
@@ -124,6 +128,8 @@ export function withOverflow(page: Page, count: number, file: PagedFile): Page {
 }
 
 /** Returns whether a page begins at `offset`. If an overflow page was reused, it has a header of its own. */
-function isPageStart(source: Source, offset: number, pageSize: number): boolean {
-  return hasOwnId(readAt(source, offset, HEADER_SIZE), 0, offset / pageSize);
+export function isPageStart(source: Source, offset: number, pageSize: number): boolean {
+  return (
+    offset + HEADER_SIZE <= source.size && hasOwnId(readAt(source, offset, HEADER_SIZE), 0, offset / pageSize)
+  );
 }

@@ -9,6 +9,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import { describeLosses, type RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { filesIn } from '../../check/directories.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
@@ -81,4 +82,16 @@ test('ignores text in a data directory, but not a file of an unknown format', as
   assert.equal((await plan(dataDir)).verdict, 'COMPLETE');
   writeFileSync(join(dataDir, 'old'), Uint8Array.of(0xaa, 0, 1, 2));
   assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
+});
+
+test('places a database by a branch page that has outlived its last leaves', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const dataDir = await member.directory();
+  member.apply(...puts(300));
+  const bytes = await member.commit();
+  const { regions, pageSize } = mapDatabase(bytes);
+  const branch = regions.find(({ kind }) => kind === 'branch key')!.page;
+  bytes.fill(0, 2 * pageSize, branch * pageSize).fill(0, (branch + 1) * pageSize);
+  writeFileSync(databasePath(dataDir), bytes);
+  await assertDoubted(/db reaches revision/, dataDir);
 });
