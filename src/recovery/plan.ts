@@ -205,6 +205,7 @@ function showsBump({ point, losses, revision }: RecoveryBase, wal: MergedWal): b
 /** Returns the last entry whose effect the state certainly has, if the WAL is of its history and cannot continue it. */
 function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Planning): number | undefined {
   if (salvaged?.isOpenEnded) {
+    if (salvaged.isPastWal) return undefined;
     // Entries that lead to the end of the database can be applied again, because the last write of a key wins.
     const newest = salvaged.records.at(-1)?.origin.path;
     const { member, live } = databases.find(({ name }) => name === newest) ?? databases[0]!;

@@ -68,6 +68,8 @@ export interface Salvaged extends Repaired {
   term: number | undefined;
   /** Whether the newest records may be missing. */
   isOpenEnded: boolean;
+  /** Whether the WAL has written some of the records, but has too few entries to reach the last one. */
+  isPastWal: boolean;
   /** Whether common records show that the sources share a history. */
   isTied: boolean;
   /** The entries that may have written the lost revisions. */
@@ -150,6 +152,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     index: isCut ? undefined : historyEnd.index,
     term,
     isOpenEnded: historyEnd.isOpenEnded && !isCut,
+    isPastWal: anchors.slice(-1).some((last) => revision - last.revision > job.wal.lastIndex - last.index),
     isTied: set.isTied,
     unapplied: repaired.lost.map(entriesOf),
     uncovered: repaired.unknown.map(entriesOf),

@@ -6,8 +6,9 @@ import { FRAME_WORD_SIZE, SECTOR_SIZE } from '../../../src/format/wal/layout.ts'
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { filesIn } from '../../check/directories.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
 import { mapSegment } from '../../fuzz/log-map.ts';
-import { put } from '../../store/apply/state-machine.ts';
+import { put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -145,3 +146,22 @@ for (const [place, [later, damage]] of Object.entries(SURROUNDINGS))
         assert.equal(count, endings.length);
       });
   });
+
+test('does not apply an old WAL over the later records of a database without a root page', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(5), put('gone'));
+  const { lastIndex } = member;
+  member.apply(remove('gone'), ...puts(100));
+  const database = await member.commit();
+  const { records, pageSize, highWaterMark } = mapDatabase(database);
+  for (let page = 0; page < highWaterMark; page++)
+    if (records.every((record) => record.page !== page))
+      database.fill(0, page * pageSize, (page + 1) * pageSize);
+  const output = join(scratch(t), 'rescued.db');
+  await recover(
+    [await member.directory({ database, lastIndex })],
+    { output },
+    plainContext({ disk: UNSYNCED_DISK }),
+  );
+  assert.equal(liveAt(versionsIn(readFileSync(output))).has('gone'), false);
+});
