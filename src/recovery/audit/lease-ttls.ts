@@ -14,14 +14,16 @@ export async function auditLeaseTtls(
   { ownWals, losses, pacer }: AuditCase,
   source: ProvenSource,
 ): Promise<void> {
-  const { rows, index, witness } = source;
+  const { rows, schema, index, witness } = source;
   const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
   if (!wal || !witness) return;
   const [altered, confirmed, revoked] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
   for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { leaseGrant: grant, leaseRevoke, header } = v3RequestOf(entry) ?? {};
-    const mayBeDenied = !!header?.username && header.username !== ROOT;
+    // etcd 3.4 also logs a request without a user, and refuses it if authentication is enabled.
+    const mayNeedUser = schema.isAuthEnabled || entry.index < wal.cluster.lastAccessChange;
+    const mayBeDenied = header?.username ? header.username !== ROOT : mayNeedUser;
     const isApplied = !mayBeDenied && wal.cluster.lastAlarmChange < entry.index && entry.index <= index;
     if (leaseRevoke && isApplied && rows.get('lease', leaseKey(leaseRevoke.id))) {
       revoked.add(leaseRevoke.id);
