@@ -188,7 +188,9 @@ async function isUsable(
   // A stale root page makes a valid tree of another time, whose last entry is not in the member's WAL.
   const ownWal = database.member?.wal?.wal;
   const isOnWal = ownWal?.termAt(tree.index!) !== undefined;
-  const mayBeStale = isOnWal && ownWal.termAt(database.live?.index ?? 0) === undefined;
+  const liveIndex = database.live?.index ?? 0;
+  const isContinued = liveIndex > 0 && liveIndex + 1 === ownWal?.firstIndex;
+  const mayBeStale = isOnWal && ownWal.termAt(liveIndex) === undefined && !isContinued;
   // The older tree shares almost all pages with the live one, so it has the same wrong values.
   if (
     (isLiveIntact && !mayBeStale) ||

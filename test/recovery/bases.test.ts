@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { readMetas } from '../../src/format/bolt/meta.ts';
 import { plainContext } from '../../src/input/context.ts';
 import type { RecoverReport } from '../../src/ops/recover-summary.ts';
 import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
@@ -161,4 +163,24 @@ test('applies a restored WAL although it repeats two short values of its backup'
 
 test('applies a restored WAL that begins with the same writes as its backup', async (t) => {
   assert.equal((await valuesAfterRestore(t, 0, [...puts(20), put('a'), put('b')])).size, 42);
+});
+
+test('keeps a database from the leader whose next commit has not finished', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const dataDir = await member.directory();
+  member.apply(...puts(5));
+  await member.commit();
+  member.apply({ authUserList: {} });
+  await member.sendSnapshot(dataDir);
+  const received = await member.commit();
+  const entry = member.append(new Uint8Array());
+  member.applier.apply(entry);
+  appendTo(dataDir, (writer) =>
+    writer.entry(entry).state({ term: entry.term, vote: 0n, commit: entry.index }),
+  );
+  const unfinished = await member.commit();
+  received.copy(unfinished, 0, 0, 2 * readMetas(new MemorySource(received)).pageSize);
+  writeFileSync(databasePath(dataDir), unfinished);
+  const { base, verdict } = await recover([dataDir], {}, plainContext());
+  assert.deepEqual([base.kind, verdict], ['database', 'COMPLETE']);
 });
