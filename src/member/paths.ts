@@ -1,6 +1,6 @@
 /** Determines the kind of input that a path names. */
 import { statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
@@ -142,6 +142,8 @@ export function findStrayDirectory(memberDir: string): { path: string; obstacle:
   const proxy = join(memberDir, '..', 'proxy');
   if (basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy))
     return { path: proxy, obstacle: 'the data directory also holds that of a proxy' };
+  const probe = [dirname(memberDir), memberDir].map((folder) => join(folder, '.touch')).find(isDirectory);
+  if (probe !== undefined) return { path: probe, obstacle: 'etcd cannot write its test file .touch' };
   const snapDir = join(memberDir, SNAP_DIRECTORY);
   const path = listNames(snapDir)
     .flatMap((name) => (name.startsWith('db.tmp') ? join(snapDir, name) : []))

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
@@ -217,4 +217,11 @@ test('does not start from a raft snapshot of another cluster', async (t) => {
   writeFileSync(path, snapFile(place, { ...MEMBER, id: 7n }));
   const { starts } = await verify(directory);
   assert.ok(starts.every(({ obstacle }) => obstacle?.endsWith('lists the members of another cluster')));
+});
+
+test('does not start if a directory has the name of the file that tests for write access', async (t) => {
+  const directory = scratch(t);
+  mkdirSync(join(plantMember(directory, {}), '.touch'));
+  const { starts } = await verify(directory);
+  assert.ok(starts.every(({ obstacle }) => obstacle?.includes('.touch')));
 });
