@@ -29,6 +29,11 @@ export class ReachablePages {
     return taken;
   }
 
+  /** Releases the overflow pages that follow page `id`. */
+  releaseOverflow(id: number): void {
+    for (let at = id + 1; this.#claims[at] === CLAIM.overflow; at++) this.#claims[at] = CLAIM.none;
+  }
+
   count(claim: Claim): number {
     let count = 0;
     const claims = this.#claims;

@@ -105,6 +105,8 @@ export async function readLeaves(
     const previous = records.at(-1)?.main ?? 0;
     const isStale = read.records.some((record) => isCompacted(record, leaf.id, tree));
     const isIntact = read.isIntact && !isStale && damagedPage !== leaf.id;
+    // A stale leaf can claim pages that have since become leaves of their own.
+    if (!isIntact && !leaf.isInline) bolt.claims.releaseOverflow(leaf.id);
     if (!isIntact) addToHole(leaves.bounds.low, leaf.isInline);
     // The page scan does not find a leaf inside the root page, so its readable records are taken here.
     if (isIntact || leaf.isInline) for (const record of read.records) records.push(record);
