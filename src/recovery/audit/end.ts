@@ -28,6 +28,8 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (claim.until) return;
   const foreign = witnesses.wals.filter((one) => !wals.includes(one));
   nameKeysOf(foreign, { after: 0, upTo: Infinity }, 'not-applied', audit);
+  for (const database of witnesses.databases)
+    if (foreign.some((one) => one === database.member?.wal)) audit.rivals.set(database, 'foreign');
   const later = (reason: string): void =>
     void losses.push({
       kind: 'later-writes',
