@@ -58,7 +58,26 @@ async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: Au
   return keys.size >= FOREIGN_RECORDS_MIN;
 }
 
+/**
+ * Returns the records of the result that look like damaged copies of those in a damaged database, as the `latin1` key of that
+ * database by revision. Damage in another page does not explain such a difference, but a wrong SHA-256 alone does.
+ */
+export async function findSuspectRecords(audit: AuditCase): Promise<Map<number, string>> {
+  const suspects = new Map<number, string>();
+  for (const database of audit.witnesses.databases) {
+    if (database.damage === undefined || (database.isTreeIntact && database.hasBadDigest)) continue;
+    const [equal, altered] = [new Set<number>(), new Map<number, string>()];
+    await comparePuts(database, audit, 0, ({ key, record, revision, own, isEqual }) => {
+      if (isEqual) equal.add(revision);
+      else if (own && damageBetween(record, own)) altered.set(revision, key);
+    });
+    for (const [revision, key] of altered) if (!equal.has(revision)) suspects.set(revision, key);
+  }
+  return suspects;
+}
+
 interface ComparedPut {
+  record: Uint8Array;
   /** The key as `latin1`. */
   key: string;
   value: Uint8Array;
@@ -81,7 +100,7 @@ export async function comparePuts(
     const own = result.rows.get('key', row.key);
     const isEqual = own !== undefined && compareBytes(own, row.value) === 0;
     const { key, value } = keyValue.decode(row.value);
-    onPut({ key: latin1(key), value, revision, own, isEqual });
+    onPut({ record: row.value, key: latin1(key), value, revision, own, isEqual });
     return ++count < COMPARED_RECORDS_MAX;
   };
   // A page scan does not find a small bucket, which lies inside the root page.

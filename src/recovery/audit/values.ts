@@ -19,6 +19,7 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import type { AuditCase } from './case.ts';
+import { findSuspectRecords } from './foreign-records.ts';
 import type { ProvenSource } from './source.ts';
 
 const PAGE_SIZE = 4096;
@@ -58,7 +59,8 @@ export async function auditValues(
   };
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
   const unmatched: UnmatchedRecord[] = [];
-  let count = 0;
+  const suspects = await findSuspectRecords(audit);
+  let [count, disputedCount] = [0, 0];
   await eachRecord(
     source.rows,
     { pacer },
@@ -71,12 +73,21 @@ export async function auditValues(
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;
+      if (suspects.has(record.main)) {
+        disputedCount++;
+        for (const name of new Set([latin1(key), suspects.get(record.main)!]))
+          keys.push({ key: fromLatin1(name), doubt: 'conflict', revision: record.main });
+      }
       const isSimilar = shapesOf(key, content).some((shape) => includesDigest(written, shape));
       if (isSimilar) unmatched.push({ key: latin1(key), revision: record.main, sub: record.sub });
       if (hasZeroPages(content)) keys.push({ key: key.slice(), doubt: 'zero-sector', revision: record.main });
     },
     range,
   );
+  if (disputedCount > 0) {
+    const message = `a damaged input has another copy of ${plural(disputedCount, 'value')} of ${witness.name}, and no checksum decides`;
+    losses.push({ kind: 'values', message });
+  }
   const refuted = new Set<string>();
   for (const span of unmatched.length > 0 ? spans : [])
     for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);

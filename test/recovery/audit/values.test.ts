@@ -9,6 +9,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { leaseKey } from '../../../src/store/apply/leases.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -144,4 +145,19 @@ test('accepts a put that an alarm from before the WAL has refused', async (t) =>
   member.apply(put('key', 'new'), { alarm: { ...alarm, action: ALARM_ACTION.deactivate } }, put('after'));
   member.apply(compact(member.revision));
   assert.equal(await verdictOf(await member.directory({ firstIndex })), 'CONSISTENT');
+});
+
+test('doubts an uncovered value if a damaged database has another copy of it', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('old', 'intact value'), ...puts(200));
+  const flipped = (await member.commit()).toString('latin1').replaceAll('intact value', 'intact valud');
+  const older = await member.directory({ database: Buffer.from(flipped, 'latin1'), firstIndex: 10 });
+  member.apply(...puts(100));
+  const database = await member.commit();
+  const { records, pageSize } = mapDatabase(database);
+  const { page } = records.at(-1)!;
+  database.fill(0, page * pageSize, (page + 1) * pageSize);
+  const newer = await member.directory({ database, firstIndex: 10 });
+  const { losses } = await recover([older, newer], {}, plainContext());
+  assert.match(losses.map(({ message }) => message).join(), /another copy of 1 value/);
 });
