@@ -203,7 +203,10 @@ function showsBump({ point, losses, revision }: RecoveryBase, wal: MergedWal): b
 }
 
 /** Returns the last entry whose effect the state certainly has, if the WAL is of its history and cannot continue it. */
-function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Planning): number | undefined {
+function startOfGap(
+  { point, salvaged, base }: Attempt,
+  { wal, wals, databases }: Planning,
+): number | undefined {
   if (salvaged?.isOpenEnded) {
     if (salvaged.isPastWal) return undefined;
     // Entries that lead to the end of the database can be applied again, because the last write of a key wins.
@@ -214,7 +217,12 @@ function startOfGap({ point, salvaged, base }: Attempt, { wal, databases }: Plan
     const isRenumbered = own?.isRestored && live && isForeignWal({ schema: live.schema, wal: own });
     return isRenumbered || (own?.lastIndex ?? -1) >= (live?.index ?? 0) ? 0 : undefined;
   }
-  if (!point || wal.contradicts(point)) return undefined;
+  if (!point) return undefined;
+  if (wal.contradicts(point)) {
+    // A member without a database was probably restored from the damaged backup.
+    const isRestored = wals.some((one) => one.wal.isRestored && one.wal.firstIndex === 1);
+    return salvaged && isRestored && databases.every(({ member }) => !member) ? 0 : undefined;
+  }
   const isStart = base.kind === 'empty database' && !wal.isFromStart;
   return isStart || wal.reach(point) < wal.lastIndex ? point.index : undefined;
 }
@@ -397,11 +405,12 @@ async function fromSalvage(
     rows: addedRecords(whole),
     range: { first: whole.base.revision + 1, last: whole.revision },
   };
-  const salvaged = await salvage({
-    ...job,
-    walPath: wals[0]?.path ?? '',
-    replayed,
-    revisionMax: goal.revision,
+  const alone = { ...job, walPath: wals[0]?.path ?? '', replayed: undefined, revisionMax: goal.revision };
+  // A backup from before a restore can seem to lie on the WAL. Its replay then contradicts the member's records.
+  const salvaged = await salvage({ ...alone, replayed }).catch((error: unknown) => {
+    const isRefuted = error instanceof RefusedError && replayed && exact!.base.kind === 'backup';
+    if (!isRefuted || !wals.some((one) => one.wal.isRestored)) throw error;
+    return salvage(alone);
   });
   if (!salvaged) return undefined;
   const { index } = salvaged;

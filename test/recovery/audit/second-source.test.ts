@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
@@ -8,9 +8,12 @@ import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
+import { mapDatabase } from '../../fuzz/database-map.ts';
+import { backupOf } from '../../fuzz/simulation/files.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed, text } from '../../store/database-builder.ts';
 import { appendTo } from '../../support/member-copy.ts';
+import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { compact, puts } from '../../support/workloads.ts';
@@ -104,3 +107,39 @@ for (const [wal, firstIndex] of [
     const { verdict } = await recover([await member.directory({ firstIndex })], {}, plainContext());
     assert.equal(verdict, 'PARTIAL');
   });
+
+/** Zeroes the leaf of a database that holds its record at `position`. */
+function zeroLeaf(path: string, position: number): void {
+  const bytes = readFileSync(path);
+  const { records, pageSize } = mapDatabase(bytes);
+  const { page } = records.at(position)!;
+  writeFileSync(path, bytes.fill(0, page * pageSize, (page + 1) * pageSize));
+}
+
+test('salvages a restored member beside a backup that only seems to lie on its WAL', async (t) => {
+  const empty = join(scratch(t), 'empty.db');
+  writeFileSync(empty, sealed(await (await SimulatedMember.start(t)).commit()));
+  const [, backup] = await restoredWith(t, empty, puts(3));
+  const [dataDir] = await restoredWith(t, backup, [...puts(3), ...puts(300)]);
+  zeroLeaf(databasePath(dataDir), 150);
+  const { revision } = await recover([dataDir, backup], {}, plainContext());
+  assert.equal(revision, 307);
+});
+
+test('applies the WAL of a restored member without a database to its damaged backup', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.term = 3;
+  member.apply(...puts(200));
+  const [backup, output] = [join(scratch(t), 'backup.db'), join(scratch(t), 'rescued.db')];
+  writeFileSync(backup, backupOf(await member.commit()));
+  const [dataDir] = await restoredWith(
+    t,
+    backup,
+    Array.from({ length: 300 }, (_, i) => put(`later${i}`)),
+  );
+  rmSync(databasePath(dataDir));
+  zeroLeaf(backup, 100);
+  await recover([dataDir, backup], { output }, plainContext());
+  const keys = liveAt(versionsIn(readFileSync(output)));
+  assert.deepEqual([keys.has('k199'), keys.has('later299')], [true, true]);
+});
