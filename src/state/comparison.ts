@@ -9,7 +9,7 @@ import { ignoreDamage } from '../errors.ts';
 import type { User } from '../format/proto/authpb.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
-import { RAISED_TTL_MAX } from '../store/apply/leases.ts';
+import { isSameTtl } from '../store/apply/leases.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
@@ -80,11 +80,6 @@ function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean 
   const [x, y] = [a, b].map((bytes) => userMessage.decode(bytes)) as [User, User];
   const isRehashed = x.password.filter((byte, i) => byte !== y.password[i]).length >= SALTED_DIFFERENCES_MIN;
   return isRehashed && isDeepStrictEqual({ ...x, password: y.password }, { ...y });
-}
-
-/** Returns whether one grant can have both TTLs. Each member raises a short TTL to its own minimum. */
-export function isSameTtl(a: number, b: number): boolean {
-  return a === b || Math.max(a, b) <= RAISED_TTL_MAX;
 }
 
 function permissionsOf(row: Uint8Array): string[] {

@@ -4,8 +4,10 @@
  */
 import { latin1, showBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
+import { lease } from '../../format/proto/leasepb.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import { replayWal } from '../../member/replay.ts';
+import { isSameTtl } from '../../store/apply/leases.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -20,7 +22,7 @@ import type { Subject } from './subject.ts';
 /** Size of the largest WAL to rebuild from. A rebuild keeps its state in memory and is slower than other checks. */
 const WAL_BYTES_MAX = 8 << 20;
 
-/** Buckets whose values can differ between members (TTL, password salt), so only their keys are compared. */
+/** Buckets whose values can differ between members (checkpoints, password salt), so their rows are compared by key. */
 const ROW_NAMES: Record<string, (key: Buffer) => string> = {
   lease: (key) => `lease ${key.toString('hex')}`,
   authUsers: (key) => `user ${showBytes(key)}`,
@@ -72,6 +74,11 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   for (const [bucket, nameRow] of Object.entries(ROW_NAMES)) {
     for (const key of keysOnlyIn(bucket, rebuilt, rows)) report(nameRow(key), 'is missing');
     for (const key of keysOnlyIn(bucket, rows, rebuilt)) report(nameRow(key), 'should not exist');
+  }
+  for (const { key, value } of rows.scan('lease')) {
+    const granted = rebuilt.get('lease', key);
+    if (granted && !isSameTtl(lease.decode(granted).ttl, lease.decode(value).ttl))
+      report(ROW_NAMES['lease']!(Buffer.from(key)), 'has the wrong TTL');
   }
   return isCertain || isEqual;
 }

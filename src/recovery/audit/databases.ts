@@ -6,6 +6,7 @@ import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { endsInBump, lastWritesOf, leadsTo, shareMember, requestIn } from '../../state/shared-history.ts';
+import { isSameTtl } from '../../store/apply/leases.ts';
 import { type BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -24,7 +25,6 @@ import {
   type PlacedState,
   placeState,
   authLeadOf,
-  isSameTtl,
 } from '../../state/comparison.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { comparePuts, FOREIGN_RECORDS_MIN, hasForeignRecords } from './foreign-records.ts';

@@ -14,6 +14,11 @@ import { rejected } from './rejected.ts';
 const TTL_MIN = 2;
 /** Highest minimum that an election timeout can cause. The flag is not recorded in any file. */
 export const RAISED_TTL_MAX = 75;
+
+/** Returns whether one grant can have both TTLs. Each member raises a short TTL to its own minimum. */
+export function isSameTtl(a: number, b: number): boolean {
+  return a === b || Math.max(a, b) <= RAISED_TTL_MAX;
+}
 export const TTL_MAX = 9_000_000_000n;
 
 interface Lease {
