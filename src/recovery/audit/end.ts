@@ -270,9 +270,11 @@ async function findEndLoss(
 function findTail(
   wals: readonly WalWitness[],
   intact: readonly WalWitness[],
-  { result, claim }: AuditCase,
+  audit: AuditCase,
 ): Loss | undefined {
+  const { result, claim } = audit;
   const { index, term = 0 } = result;
+  const snapIndex = lastSnapIndex(wals, audit);
   // A majority that lacks an entry counts only if one of them has got as far as the result. Others are old copies.
   const isLackedByMajority = (span: EntrySpan, at: number): boolean => {
     const holds = ({ wal }: WalWitness): boolean => wal.termAt(at) === span.termAt(at) || wal.firstIndex > at;
@@ -297,7 +299,11 @@ function findTail(
     // A later leader replaces only entries that are not committed.
     if (lastTerm < term && span.commit <= index) continue;
     let upTo = span.lastIndex;
-    while (upTo > Math.max(index, span.commit, span.firstIndex - 1) && isLackedByMajority(span, upTo)) upTo--;
+    while (
+      upTo > Math.max(index, span.commit, snapIndex, span.firstIndex - 1) &&
+      isLackedByMajority(span, upTo)
+    )
+      upTo--;
     const count = countWrites(span.entries({ after: index, upTo }));
     if (count === 0) continue;
     const entries = `${describeEntries(Math.max(index + 1, span.firstIndex), upTo)} with ${plural(count, 'write')}`;
@@ -316,17 +322,21 @@ export function lastWithoutGap(wals: readonly WalWitness[], index: number): numb
 }
 
 /** Returns a sentence if an entry after the result must have existed, but no WAL holds it. */
-function findGap(wals: readonly WalWitness[], { result, witnesses }: AuditCase): string | undefined {
-  const reach = lastWithoutGap(wals, result.index);
-  const snapNames = witnesses.members.flatMap(({ snapDir, wal }) =>
-    wal && !wals.includes(wal) ? [] : listNames(snapDir),
-  );
+function findGap(wals: readonly WalWitness[], audit: AuditCase): string | undefined {
+  const reach = lastWithoutGap(wals, audit.result.index);
   const last = Math.max(
     ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
-    ...snapNames.map((name) => snapIndexOf(name) ?? 0),
-    ...witnesses.snapIndexes,
+    lastSnapIndex(wals, audit),
   );
   return last > reach
     ? `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`
     : undefined;
+}
+
+/** Returns the highest index in the name of a raft snapshot, or 0. All entries up to it are committed. */
+function lastSnapIndex(wals: readonly WalWitness[], { witnesses }: AuditCase): number {
+  const names = witnesses.members.flatMap(({ snapDir, wal }) =>
+    wal && !wals.includes(wal) ? [] : listNames(snapDir),
+  );
+  return Math.max(0, ...names.map((name) => snapIndexOf(name) ?? 0), ...witnesses.snapIndexes);
 }
