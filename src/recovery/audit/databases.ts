@@ -126,9 +126,11 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
   if (!source && !audit.claim.until) await nameDroppedKeys(audit);
   for (const database of witnesses.databases) {
     const relation = rivals.get(database);
-    if (!relation && (!isDoubtful || isSourceOf(database, audit, source))) continue;
-    // A database that has applied the same entries with another outcome puts the tie of its WAL in doubt.
     const wal = database.member?.wal;
+    // A WAL without entries cannot show that its member was restored later.
+    const isUnplaced = source !== undefined && wal?.wal.spans().length === 0;
+    if (!relation && (!(isDoubtful || isUnplaced) || isSourceOf(database, audit, source))) continue;
+    // A database that has applied the same entries with another outcome puts the tie of its WAL in doubt.
     if (source && relation && wal && database.index <= result.index)
       nameKeysOf([wal], { after: source.index, upTo: result.index }, 'replayed', audit);
     const isAhead = source !== undefined && relation === 'later' && database.revision > result.revision;
@@ -147,7 +149,9 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
     // In one history, the result would have the later records of a database that is not ahead of it.
     const isForeign = relation ? relation === 'foreign' : later.length >= FOREIGN_RECORDS_MIN;
     for (const key of isMixed || isForeign ? different : later) keys.push({ key, doubt: 'conflict' });
-    if (!isMixed && !isForeign && isDoubtful && mayBeBranch(database, audit, different.length < newest.size))
+    const isBranch = (): boolean =>
+      isDoubtful && mayBeBranch(database, audit, different.length < newest.size);
+    if (!isMixed && !isForeign && (isUnplaced || isBranch()))
       for (const key of different) keys.push({ key, doubt: 'other-history' });
   }
 }
