@@ -33,6 +33,8 @@ const rowKey = (id: bigint): Uint8Array => Buffer.from(formatId(id));
 
 export class Cluster {
   readonly #backend: Backend;
+  /** The learners above the default limit. A later entry about one of them shows that the cluster has a higher limit. */
+  readonly #surplusLearners = new Map<bigint, Member>();
 
   constructor(backend: Backend) {
     this.#backend = backend;
@@ -46,6 +48,14 @@ export class Cluster {
   #member(id: bigint): Member | undefined {
     const value = this.#backend.get('members', rowKey(id));
     return value && decodeMember(value);
+  }
+
+  #admitSurplusLearner(id: bigint): void {
+    const learner = this.#surplusLearners.get(id);
+    this.#surplusLearners.delete(id);
+    if (!learner || this.#member(id)) return;
+    this.#write(learner);
+    this.#storeConfState();
   }
 
   #isRemoved(id: bigint): boolean {
@@ -75,6 +85,7 @@ export class Cluster {
   /** Sets the name and client URLs of a member. Ignores a removed member. */
   setAttributes({ memberId, memberAttributes }: ClusterMemberAttrSetRequest): void {
     const { name = '', clientUrls = [] } = memberAttributes ?? {};
+    this.#admitSurplusLearner(memberId);
     const member = this.#member(memberId);
     if (member) this.#write({ ...member, name, clientUrls });
     else if (!this.#isRemoved(memberId)) throw rejected('etcdserver: member not found');
@@ -97,6 +108,7 @@ export class Cluster {
   /** Applies a membership change. Throws a rejection for a change that raft treats as a no-op. */
   applyChange({ type, nodeId, context }: ConfChange): void {
     const change = context && context.length > 0 ? decodeMemberChange(context) : undefined;
+    if (change?.isPromote) this.#admitSurplusLearner(nodeId);
     this.#validate(type, nodeId, change);
     const before = this.#member(nodeId);
     if (type === CONF_CHANGE_TYPE.removeNode) {
@@ -123,8 +135,10 @@ export class Cluster {
     const taken = new Set(peers.flatMap(({ peerUrls }) => peerUrls));
     if (change!.peerUrls.some((url) => taken.has(url))) throw rejected('membership: peerURL exists');
     const isLearner = type === CONF_CHANGE_TYPE.addLearnerNode && change!.isLearner;
-    if (isLearner && this.members().filter((member) => member.isLearner).length >= LEARNERS_MAX)
+    if (isLearner && this.members().filter((member) => member.isLearner).length >= LEARNERS_MAX) {
+      this.#surplusLearners.set(id, change!);
       throw rejected('membership: too many learner members in cluster');
+    }
     const problem = peers.length > 0 ? findPeerUrlProblem(change!) : undefined;
     if (problem) throw new PanicError('etcdserver: given member URLs are invalid', problem);
   }

@@ -119,3 +119,10 @@ test('applies only the v2 requests for version and member attributes', () => {
   assert.match(ask('DELETE', '/0/version', '') ?? '', /v2 API/);
   assert.match(ask('PUT', '/1/key', 'v') ?? '', /v2 API/);
 });
+
+test('admits a learner above the default limit once it is promoted', () => {
+  const state = cluster();
+  change(state, [addLearnerNode, 4n, { isLearner: true }]);
+  assert.equal(change(state, [addNode, 4n, { isPromote: true }]), undefined);
+  assert.equal(state.applier.cluster.members().find(({ id }) => id === 4n)?.isLearner, false);
+});
