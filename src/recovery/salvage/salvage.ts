@@ -152,7 +152,10 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
     index: isCut ? undefined : historyEnd.index,
     term,
     isOpenEnded: historyEnd.isOpenEnded && !isCut,
-    isPastWal: anchors.slice(-1).some((last) => revision - last.revision > job.wal.lastIndex - last.index),
+    // The records of an earlier recovery can have other revisions than their entries had.
+    isPastWal:
+      job.databases.every(({ origin }) => !origin) &&
+      anchors.slice(-1).some((last) => revision - last.revision > job.wal.lastIndex - last.index),
     isTied: set.isTied,
     unapplied: repaired.lost.map(entriesOf),
     uncovered: repaired.unknown.map(entriesOf),
