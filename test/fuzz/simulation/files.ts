@@ -51,6 +51,8 @@ export interface Input {
   commit?: number;
   /** The state of an earlier result that was PARTIAL. */
   lossyState?: State | undefined;
+  /** Whether such a result was made from several histories, so that it can be of another one than `last`. */
+  isMixed?: boolean;
 }
 
 export const isDamaged = ({ damage = [] }: SimulatedFile): boolean => damage.length > 0;

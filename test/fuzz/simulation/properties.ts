@@ -32,7 +32,8 @@ export function resultAsInput(recovery: Recovery, moment: Moment): Input | undef
   if (!last) return undefined;
   const files = [{ kind: 'backup', path: '', bytes: result.bytes, entry: last } as const];
   const label = `${result.verdict} result of ${recovery.folder}`;
-  return { kind: 'result', label, files, last, lossyState: isLossy ? result.state : undefined };
+  const isMixed = isLossy && inputs.some((input) => input.last.history !== last.history);
+  return { kind: 'result', label, files, last, isMixed, lossyState: isLossy ? result.state : undefined };
 }
 
 function compare(kind: string, a: Recovery, b: Recovery): Fault | undefined {
@@ -81,7 +82,7 @@ const oneMoreInput: Property = async (more, attempt) => {
     const excuse = (await hasSilentDamage(more, true)) ? 'unprotected-bytes' : undefined;
     return { kind: 'property-3', detail: `input ${position} changes a proven result`, excuse };
   }
-  if (more.error instanceof RefusedError && !isAlone) return undefined;
+  if (more.error instanceof RefusedError && (!isAlone || added.isMixed)) return undefined;
   // A restore that no input knows can have brought back an old record, which does not make it right here.
   const reaches = inputs.filter(holdsData).flatMap((input) => reachOf(input, moment.committed) ?? []);
   const truth = newestOf(reaches) ?? moment.acknowledged;
