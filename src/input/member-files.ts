@@ -5,6 +5,7 @@ import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import {
+  DATABASE_NAME,
   type EntryKind,
   kindOfPath,
   MEMBER_DIRECTORY,
@@ -67,7 +68,9 @@ export function listUnusedData(input: OpenedInput): string[] {
   const folders = [input.path, walDir, ...(snapDir === undefined ? [] : [dirname(snapDir), snapDir])];
   const renamed = listRenamedSegments(walDir).filter(({ path }) => isSegment(headOf(path)));
   const files = [...segments, ...renamed].map(({ path }) => path);
-  const used = new Set([...folders, ...databases, ...files].map((path) => resolve(path)));
+  // A LevelDB is read through a copy.
+  const copied = input.databaseCopy && snapDir !== undefined ? [join(snapDir, DATABASE_NAME)] : [];
+  const used = new Set([...folders, ...databases, ...copied, ...files].map((path) => resolve(path)));
   const paths = folders.filter(isDirectory).flatMap((one) => listNames(one).map((name) => join(one, name)));
   return [...new Set(paths)].filter((path) => !used.has(resolve(path)) && mayHoldData(path));
 }
