@@ -4,6 +4,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { kindOfPath } from '../../format/datadir.ts';
+import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { snapIndexOf } from '../../input/member-files.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
@@ -102,7 +103,10 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   // may be an old copy, because that change can have needed its vote.
   const tied = ends.filter(
     (one) =>
-      (!isProven || audit.ownWals.has(one)) && one.wal.lastIndex >= lastChange && !hasRunLater(one, wals),
+      (!isProven || audit.ownWals.has(one)) &&
+      one.wal.lastIndex >= lastChange &&
+      !hasRunLater(one, wals) &&
+      !isUnpromoted(one),
   );
   const preallocated = tied.filter(({ wal }) => wal.reader.end!.verdict !== 'end');
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
@@ -120,6 +124,14 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   else if (!isMajority(preallocated, withPromotedLearners(result.schema)))
     limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
+}
+
+/** Returns whether the member was added as a learner, and not promoted. In etcd 3.4, an update clears that flag in its row. */
+function isUnpromoted({ wal: { cluster, reader } }: WalWitness): boolean {
+  const types = cluster.events.flatMap((event) =>
+    event.kind === 'change' && event.change.nodeId === reader.metadata?.nodeId ? event.change.type : [],
+  );
+  return types.includes(CONF_CHANGE_TYPE.addLearnerNode) && !types.includes(CONF_CHANGE_TYPE.addNode);
 }
 
 /** Returns whether another WAL has voted for the member in a term that its own WAL lacks. A candidate logs its term first. */

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
-import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
+import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -119,4 +119,13 @@ test('does not count the WAL of a member that was a candidate in a later term', 
   assert.equal(await verdict(), 'COMPLETE');
   appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: members[0]!.lastIndex }));
   assert.equal(await verdict(), 'CONSISTENT');
+});
+
+test('does not count a learner whose row has lost that flag', async (t) => {
+  const member = await SimulatedMember.open(t, 7n);
+  const context = encodeMember({ ...MEMBER, id: 7n, isLearner: false });
+  const addition = confChange.encode({ type: CONF_CHANGE_TYPE.addLearnerNode, nodeId: 7n, context });
+  member.applier.apply(member.append(addition, ENTRY_TYPE.confChange));
+  member.apply({ clusterVersionSet: { ver: '3.6.0' } }, ...puts(3));
+  assert.equal((await plan(await member.directory())).verdict, 'CONSISTENT');
 });
