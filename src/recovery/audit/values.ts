@@ -53,10 +53,7 @@ export async function auditValues(
         .filter(isCertainSpan),
     );
   const written = await digestsOfPuts(spans, pacer);
-  const range = {
-    from: encodeRevision(confirmedRevision + 1, 0),
-    to: encodeRevision(source.revision + 1, 0),
-  };
+  const range = { to: encodeRevision(source.revision + 1, 0) };
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
   const unmatched: UnmatchedRecord[] = [];
   const suspects = await findSuspectRecords(audit);
@@ -70,6 +67,7 @@ export async function auditValues(
       if (live.heads({ key, end: undefined })[0]?.modRevision !== record.main) return;
       if (record.hasLease && !result.rows.get('lease', leaseKey(record.lease)))
         keys.push({ key: key.slice(), doubt: 'missing-lease', revision: record.main });
+      if (record.main <= confirmedRevision) return;
       const content = value.subarray(record.valueStart, record.valueEnd);
       if (includesDigest(written, digestOf(key, content))) return;
       count++;
