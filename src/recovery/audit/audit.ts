@@ -17,6 +17,7 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
+import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEarlyLeases } from './early-rows.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
@@ -100,6 +101,7 @@ async function auditClaim(
   if (source) await auditRestarts(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source?.witness && !source.witness.isSealed && !isRolledBack(source, audit)) {
+    await auditEarlierSpans(audit, source);
     await auditLeaseTtls(audit, source);
     await auditSecondSource(audit, source);
   }

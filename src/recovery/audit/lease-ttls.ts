@@ -1,6 +1,7 @@
 /** Compares the TTLs of the source's leases with their grants. `verify` cannot, because a grant of a used id fails. */
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
+import { certainEntries } from '../../member/effective-wal.ts';
 import { leaseKey, RAISED_TTL_MAX } from '../../store/apply/leases.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import type { AuditCase } from './case.ts';
@@ -18,7 +19,10 @@ export async function auditLeaseTtls(
   const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
   if (!wal || !witness) return;
   const [altered, confirmed, revoked] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
-  for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry })) {
+  for (const entry of certainEntries([wal], {
+    after: wal.lastForcedIndex,
+    upTo: wal.cluster.lastAccessEntry,
+  })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { leaseGrant: grant, leaseRevoke, header } = v3RequestOf(entry) ?? {};
     // etcd 3.4 also logs a request without a user, and refuses it if authentication is enabled.
