@@ -166,7 +166,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
         trees.some(({ index }) => index !== undefined),
       ),
       ...small.losses,
-      ...(isCut || job.wal.lastIndex > 0 ? [] : describeUnreached(set, revision)),
+      ...(isCut || job.wal.lastIndex > 0 ? [] : describeUnreached(set, trees, historyEnd)),
     ],
   };
 }
@@ -199,11 +199,19 @@ function contradictedKeysOf({ databases }: SalvageJob): Set<string> {
   return new Set(databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
 }
 
-/** A stale last leaf and a commit that never finished both leave later records in pages outside of the tree. */
-function describeUnreached({ records }: RecordSet, revision: number): Loss[] {
+/**
+ * Returns a loss for signs of writes after the end. A stale last leaf and a commit that never finished both leave later records
+ * in pages outside of the tree. A tree that has lost its last leaves can rank below an earlier one whose index is unknown.
+ */
+function describeUnreached({ records }: RecordSet, trees: readonly StateTree[], end: HistoryEnd): Loss[] {
+  const { revision, index = 0 } = end;
+  const lost = (reason: string): Loss[] => [
+    { kind: 'later-writes', message: `writes after revision ${revision} may be lost: ${reason}` },
+  ];
   const last = lastCredibleRevision(records);
-  const message = `writes after revision ${revision} may be lost: a page outside of the tree has revision ${last}`;
-  return last > revision ? [{ kind: 'later-writes', message }] : [];
+  if (last > revision) return lost(`a page outside of the tree has revision ${last}`);
+  const later = trees.find((tree) => tree.isOpenEnded && (tree.index ?? 0) > index);
+  return later && !end.isOpenEnded ? lost(`the records up to entry ${later.index} are unreadable`) : [];
 }
 
 function describeHoles(
