@@ -216,8 +216,13 @@ export class EffectiveWal {
   /** Returns the WAL without the entries behind a gap, if the committed entry `index` lies before one. */
   around(index: number): EffectiveWal {
     const found = this.#earlier.findLast(({ span }) => span.firstIndex <= index && index <= span.commit);
-    const isInLast = this.termAt(index) !== undefined;
-    if (!found || isInLast) return this;
+    return found && this.termAt(index) === undefined ? this.endingWith(found.span) : this;
+  }
+
+  /** Returns the WAL with one of its spans as the effective entries. */
+  endingWith(span: EntrySpan): EffectiveWal {
+    const found = this.#earlier.find((one) => one.span === span);
+    if (!found) return this;
     const part = Object.assign(new EffectiveWal(this.segments, {}), this);
     [part.#runs, part.#runsCommit, part.#found] = [found.runs, found.span.commit, found.span.found];
     return part;

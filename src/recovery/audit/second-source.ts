@@ -5,7 +5,7 @@
 import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
+import { isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import {
   ACCOUNT_BUCKETS,
   findConflictingKeys,
@@ -21,6 +21,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, findContradiction } from './case.ts';
+import { lastAppliedIn } from './earlier-spans.ts';
 import {
   EMPTY_NAME,
   emptyState,
@@ -44,6 +45,8 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
       return reportAccess('the WAL', audit);
+    const mayHaveGaps = !derived && schemaTraitsOf(result.schema).keepsBucketsCurrent;
+    if (mayHaveGaps && (await hasOtherAccounts(empty, audit))) return reportAccess('the WAL', audit);
     // Only a replay with the keys shows which writes etcd has refused. The alarms and the auth revision decide that too.
     const mayBeRefused =
       [...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal) ||
@@ -99,6 +102,27 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     await compareDerived(derived, newest.name, audit);
   else if (lead === 0 && (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer)))
     reportAccess(`${newest.name} with the WAL`, audit);
+}
+
+/**
+ * Returns whether a WAL leads to other users or roles than the result has, although it has gaps. Each change raises the auth
+ * revision, so the gaps have no change if the other entries reach the auth revision of the result.
+ */
+async function hasOtherAccounts(empty: PlacedState, audit: AuditCase): Promise<boolean> {
+  const { result, ownWals, pacer } = audit;
+  for (const owner of ownWals) {
+    const { wal } = owner;
+    if (!isFromStart(wal) || wal.lastForcedIndex > 0 || authLeadOf(result, empty) === 0) continue;
+    const links = wal
+      .spans()
+      .filter(isCertainSpan)
+      .map((span) => withoutKeys({ owner, span, after: 0, upTo: lastAppliedIn(span, result) }));
+    const replayed = links.length > 0 ? await replayLinks(links, empty, audit, {}) : undefined;
+    if (!replayed || replayed.ambiguous.length + replayed.disputed.length > 0) continue;
+    if (authLeadOf(placeState(replayed.rows, 'the replay'), result) !== 0) continue;
+    if (await findDifferentRow(result.rows, replayed.rows, ACCOUNT_BUCKETS, pacer)) return true;
+  }
+  return false;
 }
 
 async function compareDerived(derived: PlacedState, name: string, audit: AuditCase): Promise<void> {

@@ -5,29 +5,43 @@ import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
+import { text } from '../../store/database-builder.ts';
 import { endOf } from '../../support/member-copy.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
 
-async function verdictOf(t: TestContext, logged: Request, applied: Request): Promise<string> {
+/** `distance` is the number of puts between the entry and the damaged one. */
+async function verdictOf(
+  t: TestContext,
+  logged: Request,
+  applied: Request,
+  distance: number,
+): Promise<string> {
   const member = await SimulatedMember.start(t);
-  member.apply(put('j0'), put('j8'));
+  member.apply(put('j0'), put('j8'), { authRoleAdd: { name: 'r0' } });
   member.misapply(logged, applied);
   member.apply(...puts(60));
-  const dataDir = await member.directory({ cuts: [20] });
+  const dataDir = await member.directory({ cuts: [3] });
   const { file } = endOf(walPath(dataDir));
   const bytes = readFileSync(file);
-  writeFileSync(file, bytes.fill('x', bytes.indexOf('k30'), bytes.indexOf('k30') + 1));
+  const at = bytes.indexOf(`k${distance}`);
+  writeFileSync(file, bytes.fill('x', at, at + 1));
   return (await recover([dataDir], {}, plainContext())).verdict;
 }
+
+const grant = (rangeEnd: string): Request => ({
+  authRoleGrantPermission: { name: 'r0', perm: { permType: 0, key: text('/app'), rangeEnd: text(rangeEnd) } },
+});
 
 const ROWS: Record<string, [logged: Request, applied: Request]> = {
   'a tombstone': [remove('j8'), remove('j0')],
   'a TTL': [{ leaseGrant: { id: 1n, ttl: 7000n } }, { leaseGrant: { id: 1n, ttl: 2904n } }],
+  'a permission': [grant('/app0'), grant('/qpp0')],
 };
 
 for (const [name, [logged, applied]] of Object.entries(ROWS))
-  test(`compares ${name} with its entry before the damage`, async (t) => {
-    assert.equal(await verdictOf(t, logged, logged), 'COMPLETE');
-    assert.equal(await verdictOf(t, logged, applied), 'PARTIAL');
-  });
+  for (const distance of [0, 30])
+    test(`compares ${name} with its entry, ${distance} writes before the damage`, async (t) => {
+      assert.equal(await verdictOf(t, logged, logged, distance), 'COMPLETE');
+      assert.equal(await verdictOf(t, logged, applied, distance), 'PARTIAL');
+    });
