@@ -6,6 +6,7 @@
 import { ToolError } from '../../errors.ts';
 import { ALARM_TYPE, type InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
 import type { EffectiveWal, WalEntry } from '../../member/effective-wal.ts';
 import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
@@ -13,7 +14,7 @@ import type { Loss } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { requestIn } from '../../state/shared-history.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
-import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { TRAITS } from '../../store/versions.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
@@ -148,7 +149,9 @@ function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSo
 
 function auditV2Keys({ witnesses, result, losses }: AuditCase): void {
   const [first] = witnesses.wals;
-  if (schemaTraitsOf(result.schema).usesV2Store && first && !showsV2Store(witnesses, result.index)) {
+  // A new member stores its storage version only some seconds after its cluster version.
+  const { usesV2Store } = TRAITS[dataVersionOf(result.schema, first?.wal)];
+  if (usesV2Store && first && !showsV2Store(witnesses, result.index)) {
     const message = `any keys of the v2 API may be lost: ${first.member?.name ?? first.name} lacks entries that no .snap file covers`;
     losses.push({ kind: 'bucket', message });
   }

@@ -129,3 +129,14 @@ test('does not count a learner whose row has lost that flag', async (t) => {
   member.apply({ clusterVersionSet: { ver: '3.6.0' } }, ...puts(3));
   assert.equal((await plan(await member.directory())).verdict, 'CONSISTENT');
 });
+
+test('reports no v2 keys for etcd 3.6 before it has stored its storage version', async (t) => {
+  const member = await started(t);
+  member.backend.delete('meta', Buffer.from('storageVersion'));
+  member.apply(...puts(20));
+  const dataDir = await member.directory();
+  changeFile(endOf(walPath(dataDir)).file, (bytes) =>
+    bytes.fill('g', bytes.indexOf('first value'), bytes.indexOf('irst value')),
+  );
+  assert.deepEqual((await plan(dataDir)).losses, []);
+});
