@@ -5,7 +5,7 @@
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { OTHER_WRITES, v3RequestOf } from '../check/agreement/writes.ts';
-import { CorruptError, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
+import { CorruptError, type ErrorCode, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../member/data-version.ts';
 import type { Replay } from '../member/replay.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
@@ -67,6 +67,8 @@ type Planning = ReadableInputs &
   Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[]; derived: readonly InputDatabase[] };
 
 const EVERYTHING: Goal = { revision: Infinity, index: Infinity };
+/** The errors for inputs that do not lead to the goal. */
+const UNREACHABLE: readonly ErrorCode[] = ['recover.nothing', 'recover.until', 'mvcc.compacted'];
 
 /** Throws `recover.nothing` if no state can be built, and `agreement.cluster` for the files of different clusters. */
 export async function planRecovery(
@@ -77,7 +79,7 @@ export async function planRecovery(
   const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
   const hasOwnHistory = wals.length > 0 || databases.some(({ live }) => live);
   const [earlier] = derived.filter(({ origin }) => !isEdited(origin) || !hasOwnHistory).sort(byOrigin);
-  const plan = await planFrom({ databases, wals, derived, warnings }, options, pacer).catch(
+  const plan = await planOrUseRestore({ databases, wals, derived, warnings }, options, pacer).catch(
     (error: unknown) => {
       const isEmpty =
         error instanceof ToolError && ['recover.nothing', 'mvcc.compacted'].includes(error.code);
@@ -124,6 +126,31 @@ export async function planRecovery(
 }
 
 type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warnings'>;
+
+/** Plans the recovery. If a restored member has compacted the goal, applies its WAL to the backup of the restore instead. */
+async function planOrUseRestore(
+  inputs: UsedInputs,
+  options: RecoveryOptions,
+  pacer: Pacer,
+): Promise<RecoveryPlan> {
+  const tryPlan = (databases: InputDatabase[]): Promise<RecoveryPlan | ToolError> =>
+    planFrom({ ...inputs, databases }, options, pacer).catch((error: unknown) => {
+      if (error instanceof ToolError && UNREACHABLE.includes(error.code)) return error;
+      throw error;
+    });
+  const isAtGoal = (one: RecoveryPlan | ToolError): one is RecoveryPlan =>
+    !(one instanceof ToolError) && one.end === undefined;
+  const plan = await tryPlan(inputs.databases);
+  const backups = inputs.databases.filter(({ member, digest }) => !member && digest === 'good');
+  const isRestored = inputs.databases.some(({ member }) => member?.wal?.wal.isRestored);
+  if (options.until && !isAtGoal(plan) && isRestored && backups.length > 0) {
+    for (const backup of backups) backup.forgetComparisons();
+    const restored = await tryPlan(backups);
+    if (isAtGoal(restored) && restored.claim.restoredFrom !== undefined) return restored;
+  }
+  if (plan instanceof ToolError) throw plan;
+  return plan;
+}
 
 async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pacer): Promise<RecoveryPlan> {
   const planning = await startPlanning(inputs, options, pacer);

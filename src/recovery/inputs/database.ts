@@ -210,6 +210,13 @@ export class InputDatabase {
       : undefined;
   }
 
+  /** Clears what a comparison with other inputs has found. It has an effect only on a backup that its SHA-256 confirms. */
+  forgetComparisons(): void {
+    if (this.digest !== 'good') return;
+    this.damage = undefined;
+    this.contradictedKeys.clear();
+  }
+
   /** Returns the records that the check has collected from `tree`, at most once. */
   takeLeaves(tree: StateTree | undefined): TreeLeaves | undefined {
     const leaves = tree === this.live ? this.#liveLeaves : undefined;

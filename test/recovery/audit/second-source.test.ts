@@ -56,7 +56,7 @@ async function restoredWith(t: TestContext, backup: string, requests: Request[])
   member.append(new Uint8Array());
   appendTo(dataDir, (writer) => {
     for (const entry of requests.map((request) => member.append(request))) {
-      member.applier.apply(entry);
+      member.applier.apply(entry).compaction?.finish();
       writer.entry(entry);
     }
     writer.state({ term: member.term, vote: 0n, commit: member.lastIndex });
@@ -72,6 +72,18 @@ test('accepts the backup of a restore whose last write the member has repeated a
   const [, backup] = await restoredWith(t, empty, puts(3));
   const [dataDir] = await restoredWith(t, backup, [...puts(3), put('later')]);
   assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
+});
+
+test('reaches a revision that a restored member has compacted, from the backup of its restore', async (t) => {
+  const backup = join(scratch(t), 'backup.db');
+  const member = await SimulatedMember.start(t);
+  member.apply(put('old'), put('older'));
+  writeFileSync(backup, sealed(await member.commit()));
+  const updates = ['1', '2', '3', '4'].map((value) => put('key', value));
+  const [dataDir] = await restoredWith(t, backup, [...updates, compact(member.revision + 4)]);
+  const until = { revision: member.revision + 2 };
+  const { verdict, revision } = await recover([dataDir, backup], { until }, plainContext());
+  assert.deepEqual({ verdict, revision }, { verdict: 'PARTIAL', ...until });
 });
 
 test('does not continue the database of a restore that has never started', async (t) => {
