@@ -352,7 +352,7 @@ async function bestAttempt(goal: Goal, planning: Planning): Promise<Attempt> {
 
 async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | undefined> {
   const job = { ...planning, goal };
-  const exact = await fromUndamaged(job);
+  const exact = await preferCompleteWal(await fromUndamaged(job), job);
   let isSalvaged = !exact;
   for (const database of exact?.isAtGoal === false ? planning.databases : [])
     isSalvaged ||= await mayBeLater(database, exact!, planning.pacer);
@@ -409,6 +409,20 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
   }
   if (unresolved) throw unresolved;
   return best;
+}
+
+/** Replaces an older meta page by the empty database if that has a certain outcome. The older tree can have stale pages too. */
+async function preferCompleteWal(
+  attempt: Attempt | undefined,
+  job: Planning & ReplayJob,
+): Promise<Attempt | undefined> {
+  if (attempt?.base.kind !== 'older meta page' || !attempt.point || !job.wal.isFromStart) return attempt;
+  const rebuilt = await replayTo(emptyBase(job.wals[0]!.path, job.version), job);
+  const { ambiguous = [], disputed = [] } = rebuilt?.replay ?? {};
+  const isCertain = ambiguous.length + disputed.length === 0 && rebuilt?.point?.index === attempt.point.index;
+  if (!isCertain) return attempt;
+  const differences = await findDisputedKeys(attempt.rows, [rebuilt.rows], job.pacer);
+  return differences.length > 0 || rebuilt.revision !== attempt.revision ? rebuilt : attempt;
 }
 
 function isFurther(a: Replayed, b: Replayed): boolean {
