@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
+import { latin1 } from '../bytes/memory/order.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import {
   DATABASE_NAME,
@@ -35,6 +36,8 @@ const MEMBER_PARTS = [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY];
 const KINDS_WITHOUT_KEYS: readonly EntryKind[] = ['snapshot', 'broken-snapshot', 'next-segment'];
 /** Returns whether a byte is a control character below the tab, which text does not have. */
 const isBinary = (byte: number): boolean => byte < 0x09;
+/** The start of a binary file that was encoded as text: base64, hexadecimal, or the armor of PGP and age. */
+const ENCODED_START = /^(?:[\w+/\r\n-]{1024}|-----BEGIN (?:PGP MESSAGE|AGE ENCRYPTED FILE)-----)/;
 
 /** Throws `kind.unknown` for a directory without a file of etcd, and `io.` errors. */
 export function listMemberFiles(input: OpenedInput): InputFiles {
@@ -77,14 +80,16 @@ export function listUnusedData(input: OpenedInput): string[] {
 
 /**
  * Returns whether a file can hold keys, or a directory has such files in its first levels. Damage and unknown formats hide
- * the type of a file, so only text and etcd's other files are ruled out.
+ * the type of a file, so only plain text and etcd's other files are ruled out.
  */
 export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
   try {
     if (isFile(path)) {
       const kind = kindOfPath(path);
       if (kind === 'segment' || isBackup(path)) return true;
-      return !KINDS_WITHOUT_KEYS.includes(kind) && headOf(path).some(isBinary);
+      if (KINDS_WITHOUT_KEYS.includes(kind)) return false;
+      const head = headOf(path);
+      return head.some(isBinary) || ENCODED_START.test(latin1(head));
     }
     const names = depth > 0 && isDirectory(path) ? listNames(path) : [];
     return names.some((name) => MEMBER_PARTS.includes(name) || mayHoldData(join(path, name), depth - 1));

@@ -95,3 +95,9 @@ test('places a database by a branch page that has outlived its last leaves', asy
   writeFileSync(databasePath(dataDir), bytes);
   await assertDoubted(/db reaches revision/, dataDir);
 });
+
+test('is not COMPLETE beside a database that is encoded as text', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  writeFileSync(join(dataDir, 'later.txt'), readFileSync(databasePath(later)).toString('base64'));
+  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
+});
