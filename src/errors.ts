@@ -204,6 +204,7 @@ export const CODES = {
   'agreement.state': ['base', 'a live key, lease, user or role differs from the state that the WAL produces'],
   'agreement.origin': ['base', 'the database is a derived backup, which no WAL continues'],
   'agreement.entry': ['wal', 'etcd cannot apply an entry after the consistent index'],
+  'agreement.entry-version': ['wal', 'only the etcd version of the data is known to fail at an entry'],
   'agreement.cluster': ['base', 'the WAL and the database belong to different clusters'],
 
   'kube.registry': ['call', 'there are no keys under the prefix of a Kubernetes API server'],

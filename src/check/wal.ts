@@ -19,7 +19,7 @@ import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName, receivedName, parseReceivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import { unsupportedVersionOf } from '../member/data-version.ts';
+import { dataVersionOf, unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
 import { type WalPaths, memberDatabaseOf, findStrayDirectory } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
@@ -104,6 +104,8 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
   addFacts(scan, facts);
   if (obstacle !== undefined) return noStart(obstacle);
   if (!state) return { starts: [] };
+  if (compared.ownObstacle !== undefined)
+    return { starts: [{ version: dataVersionOf(state, wal), obstacle: compared.ownObstacle }] };
   const start = await judgeStart(scan, state, found, (index) =>
     readReceived(index, { wal, skipped }, options),
   );
@@ -175,17 +177,21 @@ function accountLog(reader: WalReader, bytes: ByteLine[]): void {
   if (rest > 0) bytes.push({ what: 'log, preallocated or unread', bytes: rest, status: 'skipped' });
 }
 
-/** Compares the database with the WAL. `obstacle` describes an entry that no etcd version can apply. */
-async function compareDatabase(
-  wal: EffectiveWal,
-  options: WalCheckOptions,
-): Promise<Pick<StartOutcome, 'alarms'> & { obstacle?: string | undefined }> {
+interface Compared extends Pick<StartOutcome, 'alarms'> {
+  /** Description of an entry that no etcd version can apply. */
+  obstacle?: string;
+  /** Description of an entry that the etcd version of the data cannot apply. */
+  ownObstacle?: string;
+}
+
+async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Promise<Compared> {
   const { state: schema, source, facts, pacer } = options;
   if (schema && !source) checkPosition({ schema, wal, sink: options.sink });
   if (!schema || !source) return {};
-  let obstacle: string | undefined;
+  const compared: Compared = {};
   const sink: FindingSink = (finding) => {
-    if (finding.code === 'agreement.entry') obstacle = finding.message;
+    if (finding.code === 'agreement.entry') compared.obstacle = finding.message;
+    if (finding.code === 'agreement.entry-version') compared.ownObstacle = finding.message;
     options.sink(finding);
   };
   // Loaded on demand: the check of a backup does not need the code that applies entries.
@@ -198,7 +204,7 @@ async function compareDatabase(
     facts.valuesWithoutChecksum &&= comparison.uncoveredCount;
     facts.keysCompared = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
   }
-  return { obstacle, alarms: comparison?.alarms };
+  return { ...compared, alarms: comparison?.alarms };
 }
 
 function checkSnapRecords({ wal, snaps }: WalScan, input: WalPaths, found: Found): void {

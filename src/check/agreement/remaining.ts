@@ -56,14 +56,19 @@ export async function checkRemaining(
     const problem = tryApply(entry, trial);
     if (problem === DEPENDS_ON_KEYS) return await checkRemaining(subject, true);
     if (problem !== undefined) {
-      const message = `etcd cannot apply entry ${entry.index}: ${problem}`;
-      sink({ code: 'agreement.entry', severity: 'fatal', where: entry.at, message });
+      const isOfVersion = typeof problem !== 'string';
+      const code = isOfVersion ? 'agreement.entry-version' : 'agreement.entry';
+      const message = `etcd cannot apply entry ${entry.index}: ${isOfVersion ? problem.ofVersion : problem}`;
+      sink({ code, severity: 'fatal', where: entry.at, message });
       break;
     }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
   return applier.alarms();
 }
+
+/** The reason why etcd panics on an entry. `ofVersion` holds one that other etcd versions may not have. */
+type Problem = string | { ofVersion: string };
 
 const DEPENDS_ON_KEYS = Symbol('depends on the keys');
 
@@ -82,17 +87,18 @@ function knownMemberIds({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): Membe
  * Returns the fault of a request that etcd applies without a check. Source:
  * etcd v3.6 server/etcdserver/apply/apply.go, server/etcdserver/txn/txn.go.
  */
-function faultOf(request: InternalRaftRequest, { applier, memberIds, rules }: Trial): string | undefined {
+function faultOf(request: InternalRaftRequest, { applier, memberIds, rules }: Trial): Problem | undefined {
   const { txn, alarm, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
   const isEmpty = (op: RequestOp): boolean => !op.requestPut && !op.requestRange && !op.requestDeleteRange;
   if (txn && flatten({ requestTxn: txn }).some(isEmpty)) return 'its transaction has an empty operation';
   if (rules.panicsOnUnknownAlarm && alarm?.action === ALARM_ACTION.activate && !(alarm.alarm in ALARM_NAMES))
-    return `it raises an alarm of the unknown type ${alarm.alarm}`;
+    return { ofVersion: `it raises an alarm of the unknown type ${alarm.alarm}` };
   if (rules.panicsOnEmptyRequests) {
     const { authRoleGrantPermission: grant } = request;
-    if (grant && !grant.perm && applier.users.role(grant.name)) return 'it grants no permission';
+    if (grant && !grant.perm && applier.users.role(grant.name))
+      return { ofVersion: 'it grants no permission' };
     if (alarm?.action === ALARM_ACTION.activate && !alarm.alarm && !alarm.memberId)
-      return 'it raises an alarm without a type and a member';
+      return { ofVersion: 'it raises an alarm without a type and a member' };
   }
   if (attributes) {
     const member = `member ${formatId(attributes.memberId)}`;
@@ -108,7 +114,7 @@ function faultOf(request: InternalRaftRequest, { applier, memberIds, rules }: Tr
  * Applies an entry in memory. Returns the reason why etcd could not apply it, or undefined if etcd would apply it or
  * reject it with an ordinary error.
  */
-function tryApply(entry: WalEntry, trial: Trial): string | typeof DEPENDS_ON_KEYS | undefined {
+function tryApply(entry: WalEntry, trial: Trial): Problem | typeof DEPENDS_ON_KEYS | undefined {
   const { applier, appliesWrites, rules } = trial;
   try {
     if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, trial);

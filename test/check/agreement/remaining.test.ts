@@ -8,6 +8,7 @@ import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { VERSIONS } from '../../../src/store/versions.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -34,7 +35,15 @@ for (const [title, [version, request]] of Object.entries(REQUESTS))
       for (const field of ['storageVersion', 'term', 'confState']) member.backend.delete('meta', text(field));
     member.append(request, request instanceof Uint8Array ? ENTRY_TYPE.confChange : ENTRY_TYPE.normal);
     const dataDir = await member.directory();
-    assert.ok((await verify(dataDir)).findings.some(({ code }) => code === 'agreement.entry'));
+    const { findings, starts } = await verify(dataDir);
+    const isOfVersion = ['a grant without a permission', 'an empty alarm'].includes(title);
+    assert.ok(
+      findings.some(({ code }) => code === (isOfVersion ? 'agreement.entry-version' : 'agreement.entry')),
+    );
+    assert.deepEqual(
+      starts.flatMap((start) => (start.obstacle === undefined ? [] : start.version)),
+      isOfVersion ? ['3.4'] : VERSIONS,
+    );
     const output = join(scratch(t), 'rescued.db');
     const { verdict, revision } = await recover([dataDir], { output }, plainContext());
     assert.deepEqual([verdict, revision], ['COMPLETE', 2]);
