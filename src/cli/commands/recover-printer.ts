@@ -11,6 +11,7 @@ import {
 } from '../../ops/recover-summary.ts';
 import { affectedJson } from '../../ops/recover.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
+import { describeOrigin } from '../../store/schema/origin.ts';
 import { flagText } from '../flags.ts';
 import { labeledLine as line } from '../print/maintenance.ts';
 import type { ReportEntry } from '../print/report.ts';
@@ -22,6 +23,7 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
   for (const warning of report.warnings) text += line('warning', warning);
   if (report.until !== undefined) text += line('until', report.until);
   text += line('base', describeBase(report));
+  for (const change of report.origin ? describeOrigin(report.origin) : []) text += line('origin', change);
   if (replay && replay.to > replay.from) {
     const requests = Array.from(replay.counts, ([what, count]) => `${count} ${what}`).join(', ');
     text += line('WAL', `entries ${replay.from + 1} to ${replay.to}: ${requests}`);
