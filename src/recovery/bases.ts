@@ -87,10 +87,10 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
   // Its directory ties a member's database to the WAL, so it is the better base if the WAL leads as far.
   const [newest] = candidates;
   const own = candidates.findIndex(
-    ({ ownWal, revision }) =>
+    ({ ownWal, revision, point }) =>
       ownWal !== undefined &&
       ((ownWal.isRestored && revision === newest!.revision) ||
-        (ownWal.lastIndex >= newest!.point.index &&
+        (Math.max(ownWal.lastIndex, wal.continues(point) ? wal.reach(point) : 0) >= newest!.point.index &&
           wal.termAt(newest!.point.index) !== undefined &&
           !wal.contradicts(newest!.point))),
   );

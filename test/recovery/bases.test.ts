@@ -184,3 +184,23 @@ test('keeps a database from the leader whose next commit has not finished', asyn
   const { base, verdict } = await recover([dataDir], {}, plainContext());
   assert.deepEqual([base.kind, verdict], ['database', 'COMPLETE']);
 });
+
+test('keeps the newest database of a member as the base beside its own result', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const database = await member.commit();
+  member.apply(...puts(5));
+  const copy = await member.directory();
+  member.apply(put('later'));
+  const inputs = [await member.directory({ database }), copy];
+  const output = join(scratch(t), 'result.db');
+  await plan(inputs, { output });
+  assert.equal((await plan([...inputs, output])).base.path, databasePath(copy));
+});
+
+test('does not take a rollback of the backup before a restore for a later state', async (t) => {
+  const { backup } = await restored(t);
+  const [dataDir, output] = [join(scratch(t), 'restored'), join(scratch(t), 'rollback.db')];
+  await restoreSnapshot(backup, { target: { dataDir }, bump: 1000, token: 'same' }, plainContext());
+  await plan([backup], { until: { revision: 3 }, output });
+  assert.deepEqual((await plan([dataDir, backup, output])).losses, []);
+});

@@ -232,7 +232,8 @@ function placeDatabase(
     origin && !isEdited(origin)
       ? (index > result.index ||
           (revision > result.revision && !endsInBump(new BoltView(database.source), revision))) &&
-        !isJudgedByWal(database, audit)
+        !isJudgedByWal(database, audit) &&
+        !isRollbackOfInput(database, audit)
       : revision > result.revision || (damage !== undefined && index > result.index);
   if (!isLater || claim.until) return undefined;
   const position = revision > result.revision ? `revision ${revision}` : `entry ${index}`;
@@ -247,6 +248,18 @@ function isJudgedByWal({ origin, index, schema }: DatabaseWitness, { ownWals }: 
   const holds = ({ wal }: WalWitness): boolean =>
     wal.termAt(index) !== undefined && wal.termAt(index) === (schema?.term ?? wal.termAt(index));
   return startsHistory(origin) && [...ownWals].some(holds);
+}
+
+/** Returns whether a derived backup is an earlier revision of another input, which is placed on its own. */
+function isRollbackOfInput({ schema, index, revision }: DatabaseWitness, { witnesses }: AuditCase): boolean {
+  return witnesses.databases.some(
+    (other) =>
+      !other.origin &&
+      other.damage === undefined &&
+      other.index === index &&
+      other.schema?.term === schema?.term &&
+      other.revision > revision,
+  );
 }
 
 /** Returns whether a state has a later term than the result without a later entry. In one history, terms only grow. */
