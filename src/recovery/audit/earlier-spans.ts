@@ -1,23 +1,34 @@
 /**
  * Compares the source with the entries before a gap in its WAL. `verify` compares only those after the last gap.
  *
- * The lost entries can have changed any row that has no history, so only the revisions are compared here. The last anchor of a
- * span ties its entries to them.
+ * The lost entries can have changed any row that has no history, and can have repeated any put. So only a flipped bit in a
+ * tombstone or in the lease of a record counts here. `values.ts` compares the values.
  */
 import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { alignmentInputOf, compareContent } from '../../check/agreement/content.ts';
-import type { Subject } from '../../check/agreement/subject.ts';
-import { countPossibleRevisions, damageBetween } from '../../check/agreement/writes.ts';
-import { type Finding, ignoreDamage } from '../../errors.ts';
+import { align } from '../../check/agreement/alignment.ts';
+import { alignmentInputOf } from '../../check/agreement/content.ts';
+import { keyOfChange, type StoredChange } from '../../check/agreement/revisions.ts';
+import {
+  countPossibleRevisions,
+  damageBetween,
+  differingPart,
+  flatten,
+  isInRange,
+} from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import type { PlacedState } from '../../state/comparison.ts';
 import { type Anchor, findAnchors } from '../../state/rebuild/anchors.ts';
+import { writeIn } from '../../state/shared-history.ts';
+import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
+import { scanOf } from '../../store/mvcc/store.ts';
 import type { AuditCase } from './case.ts';
 import { type EntryLink, linkedEntries, type ProvenSource, replayLinks } from './source.ts';
 
@@ -27,25 +38,35 @@ interface Conflict {
   keys: string[];
 }
 
+/** Number of anchors that tie a span to the revisions. A lost entry may have repeated the put of a single one. */
+const ANCHORS_MIN = 2;
+
 /** Records a loss for each span that contradicts a revision of the source. */
 export async function auditEarlierSpans(audit: AuditCase, source: ProvenSource): Promise<void> {
   const { ownWals, losses, keys, pacer } = audit;
-  for (const owner of ownWals)
-    for (const span of owner.wal.spans().filter(isCertainSpan)) {
-      if (span.lastIndex >= source.index) continue;
-      const upTo = lastAppliedIn(span, source);
-      const entries = span.entries({ after: 0, upTo });
-      const anchor = (await findAnchors(source.rows, entries, pacer).catch(ignoreDamage))?.at(-1);
-      if (!anchor) continue;
-      const rest = { owner, span, after: anchor.index, upTo };
-      const conflict =
-        (await findWrongRevision(anchor, rest, source, pacer).catch(ignoreDamage)) ??
-        (await findWrongTombstone(anchor, rest, source, audit).catch(ignoreDamage));
-      if (!conflict) continue;
-      const message = `any key may be wrong: ${source.witness!.name} contradicts ${owner.name}: ${conflict.message}`;
-      losses.push({ kind: 'values', message });
-      for (const key of conflict.keys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
-    }
+  const links = [...ownWals].flatMap((owner) =>
+    owner.wal
+      .spans()
+      .filter(isCertainSpan)
+      .map((span) => ({ owner, span, after: span.firstIndex - 1, upTo: lastAppliedIn(span, source) })),
+  );
+  const comparedFrom = Math.min(...links.flatMap(({ after, upTo }) => (upTo === source.index ? after : [])));
+  const earlier = links.filter(({ after, upTo }) => upTo < source.index && after < comparedFrom);
+  if (earlier.length === 0) return;
+  const anchors = (await findAnchors(source.rows, linkedEntries(links), pacer).catch(ignoreDamage)) ?? [];
+  for (const link of earlier) {
+    const own = anchors.filter(({ index }) => link.after < index && index <= link.upTo);
+    if (own.length < ANCHORS_MIN) continue;
+    const anchor = own.at(-1)!;
+    const rest = { ...link, after: anchor.index };
+    const conflict =
+      (await findWrongRevision(anchor, link, source, pacer).catch(ignoreDamage)) ??
+      (await findWrongTombstone(anchor, rest, source, audit).catch(ignoreDamage));
+    if (!conflict) continue;
+    const message = `a key may be wrong: ${source.witness!.name} contradicts ${link.owner.name}: ${conflict.message}`;
+    losses.push({ kind: 'values', message });
+    for (const key of conflict.keys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  }
 }
 
 /** Returns the last entry of a span that a state has applied. The leader of a term never replaces its own entries. */
@@ -54,7 +75,7 @@ export function lastAppliedIn(span: EntrySpan, { index, term }: PlacedState): nu
   return Math.min(isOfSameLeader ? span.lastIndex : span.commit, index);
 }
 
-/** Compares the revisions between the compaction and the anchor. */
+/** Aligns the revisions between the compaction and the anchor with their entries, and looks for a flipped bit. */
 async function findWrongRevision(
   { index, revision }: Anchor,
   { owner, span }: EntryLink,
@@ -62,18 +83,50 @@ async function findWrongRevision(
   pacer: Pacer,
 ): Promise<Conflict | undefined> {
   if (revision <= source.compactRevision) return undefined;
-  const findings: Finding[] = [];
-  const subject: Subject = {
+  const input = await alignmentInputOf({
     file: owner.name,
     rows: new AtRevision(source.rows, revision),
-    schema: { ...source.schema, consistentIndex: index, term: span.termAt(index) },
+    schema: { ...source.schema, consistentIndex: index },
     wal: owner.wal.endingWith(span),
-    sink: (finding) => findings.push(finding),
+    sink() {},
     pacer,
-  };
-  await compareContent(subject, await alignmentInputOf(subject));
-  const found = findings.find(({ code }) => code === 'agreement.content');
-  return found && { message: found.message, keys: found.where.key === undefined ? [] : [found.where.key] };
+  });
+  // The request for the compaction may follow the span.
+  const { differences } = await align({ ...input, floorIndex: Infinity, isComplete: false });
+  for (const { kind, index: at, revision: differing } of differences) {
+    if (kind === 'lost') continue;
+    const [entry] = span.entries({ after: at - 1, upTo: at });
+    const ops = flatten(writeIn(entry!)!);
+    for (const change of input.revisions.changesAt(differing)) {
+      const written = findKeyBeforeFlip(change, ops);
+      if (!written) continue;
+      const message = `revision ${differing} differs in one bit from entry ${at}, which writes key ${showBytes(written)}`;
+      return { message, keys: [latin1(written), latin1(keyOfChange(change))] };
+    }
+  }
+  return undefined;
+}
+
+/** Returns the key that one of the operations writes, if a bit has flipped in the key of its tombstone, or in its lease. */
+function findKeyBeforeFlip(change: StoredChange, ops: readonly RequestOp[]): Uint8Array | undefined {
+  const key = keyOfChange(change);
+  if (!change.isTombstone) {
+    const hasFlippedLease = ({ requestPut: put }: RequestOp): boolean =>
+      put !== undefined &&
+      differingPart(put, change) === 'lease' &&
+      damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit';
+    return ops.some(hasFlippedLease) ? key : undefined;
+  }
+  const ranges = ops.flatMap(({ requestDeleteRange: deletion }) => (deletion ? scanOf(deletion) : []));
+  const isDeleted = (one: Uint8Array): boolean => ranges.some((range) => isInRange(one, range));
+  if (isDeleted(key)) return undefined;
+  const flipped = Uint8Array.from(key);
+  for (let bit = 0; bit < 8 * key.length; bit++) {
+    flipped.set(key);
+    flipped[bit >>> 3]! ^= 1 << (bit & 7);
+    if (isDeleted(flipped)) return flipped;
+  }
+  return undefined;
 }
 
 /**
