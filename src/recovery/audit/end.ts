@@ -1,5 +1,6 @@
 /** Places every WAL, and proves that no write was acknowledged after the result. */
 import { listNames } from '../../bytes/disk/directory.ts';
+import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
@@ -11,12 +12,14 @@ import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
-import { canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
-import { compareWals, endsInBump } from '../../state/shared-history.ts';
+import { type Anchor, canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
+import { compareWals, endsInBump, rowsAt } from '../../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
+import { valueOf } from '../../store/mvcc/key-value.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries, nameKeysOf } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
@@ -226,10 +229,23 @@ async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): P
   if (committed && !(await isEarlier(committed))) return false;
   const anchors = await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage);
   // A salvage may have taken entries from before a restore, which has raised the revision without an entry.
-  if (anchors?.length)
-    return isProven || endsInBump(result.rows, result.revision) || canFollow(anchors.at(-1)!, result);
+  if (anchors?.length && !isProven)
+    return endsInBump(result.rows, result.revision) || canFollow(anchors.at(-1)!, result);
+  if (anchors?.length && (committed || (await hasUniqueValue(anchors, audit)))) return true;
   // Without a common write, a conflict in the uncommitted entries may show another history.
   return committed !== undefined && (await isEarlier(await replayMember(one, one.wal.lastIndex, audit)));
+}
+
+/** Returns whether an anchor has a value that no other record has. Another history can repeat the other values by chance. */
+async function hasUniqueValue(anchors: readonly Anchor[], { result, pacer }: AuditCase): Promise<boolean> {
+  const counts = new Map<number, number>();
+  for (const { revision } of anchors)
+    for (const { value } of rowsAt(result.rows, revision) ?? []) counts.set(crc32c(valueOf(value)), 0);
+  await eachRecord(result.rows, { pacer }, ({ valueStart, valueEnd }, { value }) => {
+    const digest = crc32c(value.subarray(valueStart, valueEnd));
+    if (counts.has(digest)) counts.set(digest, counts.get(digest)! + 1);
+  });
+  return [...counts.values()].includes(1);
 }
 
 /** Returns the state to which a WAL leads by the result's index. Returns undefined if it has no undamaged base. */
