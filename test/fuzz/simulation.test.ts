@@ -40,6 +40,7 @@ for (const { name, start: first } of ONLY_TRY === undefined ? SCENARIOS : SCENAR
 
 /** Tries that have failed, by seed. A change of the generator makes them draw other cases. */
 const FIXED_TRIES: Record<number, number[]> = {
+  1: [3_000_727],
   13: [26, 68, 70, 92, 172, 763, 903, 1505, 1711, 1739],
   21: [756, 835, 942, 1290, 1490, 1913, 2201, 2338, 2455, 2622, 2647, 2787, 2953],
   22: [1506, 1565, 1576, 2229, 2873, 2940],

@@ -14,12 +14,16 @@ const NAME_COUNT = 4;
 
 export type Workload = (random: Random, applier: Applier) => Request;
 
+/** Returns a value that no other request has. One in fifty needs an overflow page. */
+function drawUniqueValue(random: Random): string {
+  return Buffer.from(random.bytes(random.chance(0.02) ? 2500 : 8 + random.below(150))).toString('hex');
+}
+
 /** Returns a request of any kind that needs no authentication. */
-export function drawRequest(random: Random, { keys, leases }: Applier): Request {
+export function drawRequest(random: Random, { keys, leases }: Applier, drawValue = drawUniqueValue): Request {
   const drawKey = (): string => `/k/${String(random.below(KEY_COUNT)).padStart(2, '0')}`;
   const key = drawKey();
-  // One value in fifty needs an overflow page.
-  const value = Buffer.from(random.bytes(random.chance(0.02) ? 2500 : 8 + random.below(150))).toString('hex');
+  const value = drawValue(random);
   const seen = keys.heads({ key: text(key), end: undefined })[0]?.modRevision ?? 0;
   const newLease = BigInt(1 + random.below(1000));
   const lease = random.pick([newLease, ...leases.list()]);
@@ -45,6 +49,11 @@ export function drawRequest(random: Random, { keys, leases }: Applier): Request 
     { authUserGrantRole: { user, role } },
     random.pick([{ authUserDelete: { name: user } }, { authRoleDelete: { role } }]),
   ]);
+}
+
+/** Like {@link drawRequest}, but the clients often repeat a put. */
+export function drawRepeated(random: Random, applier: Applier): Request {
+  return drawRequest(random, applier, () => random.pick(['on', 'off', 'a value that is written often']));
 }
 
 /** Like {@link drawRequest}, but the clients also turn authentication and NOSPACE on and off, and are often refused. */
