@@ -448,7 +448,8 @@ export async function findForeignWal({
       ...(older?.schema.members.map(({ id }) => id) ?? []),
       ...(schema.confState?.voters ?? []),
     ];
-    const isExcused = member ? otherIds.includes(wal.reader.metadata!.nodeId) : isNewcomer || mayPrecede;
+    const isListed = member !== undefined && otherIds.includes(wal.reader.metadata!.nodeId);
+    const isExcused = isListed || (!member?.wal && isNewcomer) || (!member && mayPrecede);
     if (!isExcused) return member ? foreignWal({ file: name, wal }) : differentHistories(name, wals[0]!.path);
   }
   return undefined;
