@@ -190,8 +190,8 @@ async function findAltered(
       // Only a lost entry could show that this put has failed, and that the record is older.
       const mayBeFirstWrite = span.followsDamage && isPossible && record.revision <= last;
       if (name === record.key && (isInSpan || (fits && isDamaged) || mayBeFirstWrite)) altered.add(name);
-      if (name !== record.key && (isInSpan || fits) && damageBetween(put.key, key))
-        renamed.set(name, record.key);
+      const isPlaced = record.revision >= revisionMin && (isInSpan || fits);
+      if (name !== record.key && isPlaced && damageBetween(put.key, key)) renamed.set(name, record.key);
     }
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
