@@ -2,7 +2,7 @@
 import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
 import { hasSilentDamage, looksLikeAncestor, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
-import { hasDamage, type Input, isIntact } from './files.ts';
+import { damagedBytes, hasDamage, type Input, isIntact } from './files.ts';
 import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
 import { ancestorsOf, isSameState, leaseAndValueOf, newestOf, type TrueEntry } from './state.ts';
 
@@ -193,6 +193,10 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
       (entry.serial >= target.serial || (options.keepsTail && !moment.committed.has(entry))),
   );
   const { state, report } = result;
+  // A new cluster numbers its revisions anew. If none of its keys is readable, all its changes are later writes.
+  const isUnreadHistory =
+    inputs.every((input) => input.last.history !== target.history || !hasReadableKey(input)) &&
+    known.some((entry) => entry.history < target.history && isSameState(entry.state, state));
   return [...new Set([...state.keys.keys(), ...target.state.keys.keys()])].flatMap((key) => {
     const [found, truth] = [state.keys.get(key), target.state.keys.get(key)];
     const hasFound = (entry: TrueEntry): boolean => entry.state.keys.get(key) === found;
@@ -209,7 +213,7 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
     const wrong = {
       isGenuine: found === undefined || known.some(hasFound),
       isRenumbered: leaseAndValueOf(found) === leaseAndValueOf(truth),
-      isChangedLater: changedAt > state.revision,
+      isChangedLater: changedAt > state.revision || isUnreadHistory,
       hasAlteredRecord: [...state.keys].some(
         ([name, record]) => !known.some((entry) => entry.state.keys.get(name) === record),
       ),
@@ -222,6 +226,10 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
     const show = (record = 'absent'): string => `${record.slice(0, 24)} (CRC ${crc32c(Buffer.from(record))})`;
     return isCovered ? [] : `${key} is ${show(found)}, but ${show(truth)} since revision ${changedAt}`;
   });
+}
+
+function hasReadableKey({ files }: Input): boolean {
+  return files.some((file) => damagedBytes(file)?.includes('/k/'));
 }
 
 /** Returns whether the newest input is undamaged, and the others are readable and do not contradict it. */
