@@ -10,6 +10,7 @@ import { isSameTtl } from '../../store/apply/leases.ts';
 import { type BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
@@ -162,11 +163,15 @@ export async function nameDisputedKeys(audit: AuditCase, source: ProvenSource | 
  */
 function mayBeBranch(
   database: DatabaseWitness,
-  { witnesses, result }: AuditCase,
+  { witnesses, result, claim }: AuditCase,
   sharesKey: boolean,
 ): boolean {
   const { source, metas, revision, index, schema, damage } = database;
   const { databases, wals } = witnesses;
+  // If a restored member has lost all its records, any database can be the backup of that restore.
+  const hasMemberRecords = databases.some((one) => one.member && one.revision > EMPTY_STORE_REVISION);
+  const isRestoreOpen = !hasMemberRecords && wals.some(({ wal }) => wal.isRestored);
+  if (isRestoreOpen && claim.restoredFrom === undefined) return true;
   const lastIndex = Math.max(
     result.index,
     ...databases.map((one) => one.index),
