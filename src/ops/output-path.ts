@@ -1,8 +1,14 @@
 /** Checks the path of a target before a command writes to it. */
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { entryAt, isFile, listNames, nearestExisting } from '../bytes/disk/directory.ts';
 import { identityOf } from '../bytes/disk/open-file-holders.ts';
 import { RefusedError, UsageError } from '../errors.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+
+/** An input, and the directories of a member below it. Each of them can be a link to another disk. */
+const MEMBER_PARTS = ['', MEMBER_DIRECTORY].flatMap((folder) =>
+  ['', SNAP_DIRECTORY, WAL_DIRECTORY].map((name) => join(folder, name)),
+);
 
 /** Throws `restore.target-exists` if the path exists, and `usage` if it is empty. */
 export function assertAbsent(path: string, hint = 'choose a path that does not exist yet'): void {
@@ -22,15 +28,20 @@ function assertNamed(path: string): void {
 /** Throws `usage` if the output is an input or inside one, including through links and mounts. */
 export function assertOutside(output: string, ...inputs: readonly string[]): void {
   assertNamed(output);
-  const read = inputs.map(identify);
-  if (isFile(output) && read.includes(identify(output)))
+  const read = new Map(
+    inputs.flatMap((input) =>
+      MEMBER_PARTS.map((part) => [identify(part === '.' ? input : `${input}/${part}`), input] as const),
+    ),
+  );
+  read.delete(undefined);
+  if (isFile(output) && read.has(identify(output)))
     throw new UsageError('usage', `${output} is an input`, { hint: 'choose another path' });
   let last: string | undefined;
   for (let above = nearestExisting(dirname(resolve(output))); ; above += '/..') {
     const here = identify(above);
     // Stop at the root directory, which is its own parent.
     if (here === undefined || here === last) return;
-    const input = inputs[read.indexOf(here)];
+    const input = read.get(here);
     if (input !== undefined)
       throw new UsageError('usage', `${output} is inside the input ${input}`, {
         hint: 'choose a path outside the input',
