@@ -4,7 +4,7 @@
  */
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
-import { RefusedError, UsageError } from '../../errors.ts';
+import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
@@ -97,7 +97,8 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     const claim = { rows, source: claimedSource(base.kind, source.name), keepsTail, targetVersion };
     const audit = await auditResult(claim, [input], { pacer, disk: context.disk });
     const judged = { ...audit, revision: replay.revision, affected: groupByUncertainty(audit.keys) };
-    if (audit.verdict === 'PARTIAL' && !options.acceptsLoss) throw lossError(judged, dataDir);
+    if (audit.verdict === 'PARTIAL' && !options.acceptsLoss)
+      throw lossError(judged, dataDir, { canStart: true });
     const schema = schemaOfView(rows, source.name);
     // An exact result is like the backup of a running member, and needs no origin record.
     if (!audit.isExact || audit.doubt !== undefined) {
@@ -155,13 +156,17 @@ async function saveRecovered(
   using recovery = await openRecovery([input], options, input.context).catch((error: unknown) => {
     throw isDamage(error) && !options.acceptsLoss ? damage : error;
   });
-  if (recovery.report.verdict === 'PARTIAL' && !options.acceptsLoss) throw damage;
+  const { report } = recovery;
+  // A missing file alone does not tell the operator that anything can be saved.
+  if (report.verdict === 'PARTIAL' && !options.acceptsLoss)
+    throw damage instanceof ToolError && damage.code === 'io.not-found'
+      ? lossError(report, input.name, { canStart: false })
+      : damage;
   const written = await file.write(async (staged) => {
     const backup = await recovery.write(staged, 'save');
     recovery.assertUnchanged();
     return backup;
   });
-  const { report } = recovery;
   const { base, verdict, limits, uncoveredCount, revision } = report;
   const { index = 0 } = base;
   const replay = report.replay ?? {
@@ -187,10 +192,14 @@ async function saveRecovered(
   };
 }
 
-function lossError(judged: Parameters<typeof describeLosses>[0], dataDir: string): RefusedError {
+function lossError(
+  judged: Parameters<typeof describeLosses>[0],
+  dataDir: string,
+  { canStart }: { canStart: boolean },
+): RefusedError {
   const [first, ...more] = describeLosses(judged);
   const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
-  const isGuessed = judged.losses.some(({ kind }) => kind === 'entries');
+  const isGuessed = canStart && judged.losses.some(({ kind }) => kind === 'entries');
   const remedy = isGuessed ? `${DISPUTED_REMEDY}, or pass --accept-loss` : '--accept-loss saves what is left';
   return new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${first}${rest}`, {
     hint: lacksOnlyTail(judged) ? 'pass --keep-tail' : remedy,

@@ -185,3 +185,17 @@ test('writes no backup if the WAL or the database is damaged', async (t) => {
     assert.deepEqual(readdirSync(folder), ['data']);
   }
 });
+
+test('names --accept-loss for a directory without a database and with a damaged WAL', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(100));
+  const dataDir = await member.directory();
+  rmSync(join(dataDir, 'member', 'snap', 'db'));
+  const [segment] = filesIn(walPath(dataDir)).paths;
+  const bytes = readFileSync(segment!);
+  writeFileSync(segment!, bytes.fill(0, 1024, 1536));
+  await assert.rejects(saveSnapshot({ dataDir, output: join(scratch(t), 'backup.db') }, context), {
+    code: 'recover.loss',
+    hint: '--accept-loss saves what is left',
+  });
+});
