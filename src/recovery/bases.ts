@@ -10,8 +10,10 @@ import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } 
 import { parseReceivedName } from '../format/snap/file.ts';
 import type { EffectiveWal, WalEntry } from '../member/effective-wal.ts';
 import { certainEntries, isCertainSpan } from '../member/effective-wal.ts';
+import { replayEntries } from '../member/replay.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import { type Anchor, findAnchors } from '../state/rebuild/anchors.ts';
+import { THROWAWAY_PASSWORD_COST } from '../store/apply/users.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
@@ -128,8 +130,9 @@ async function candidateOf(
     const { wal } = readable;
     // A complete WAL shows the first outcome of the entries that this state would apply a second time.
     const isComplete = wal.isFromStart && wal.reach({ index: 0, term: undefined }) === wal.lastIndex;
-    if (isComplete && findReapplied(wal.entriesIn(point.index, wal.lastIndex), { rows, schema: tree.schema }))
-      return undefined;
+    const isReapplied =
+      isComplete && findReapplied(wal.entriesIn(point.index, wal.lastIndex), { rows, schema: tree.schema });
+    if (isReapplied && (await hasCertainOutcome(readable))) return undefined;
     const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
     return isRestoredFrom ? asRestored(base) : base;
   };
@@ -139,6 +142,16 @@ async function candidateOf(
     ownWal: ownWal?.termAt(point.index) === undefined ? undefined : ownWal,
     open: once(open),
   };
+}
+
+/** Returns whether a complete WAL leads from the empty database to the same state in every release. */
+async function hasCertainOutcome({ wals, wal, version, pacer }: ReadableInputs): Promise<boolean> {
+  const rows = new Overlay(emptyBase(wals[0]!.path, version).rows);
+  const options = { version, hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST, pacer };
+  const replay = await replayEntries(rows, () => wal.entriesIn(0, wal.lastIndex), options).catch(
+    ignoreDamage,
+  );
+  return replay !== undefined && replay.ambiguous.length + replay.disputed.length === 0;
 }
 
 /** Returns the term of a tree's last entry. If the WAL of its directory leads to it, that term has a checksum. */

@@ -107,3 +107,13 @@ test('reports a lease that the complete WAL has never granted', async (t) => {
   const { findings } = await verify(await stop(member, member.lastIndex), {});
   assert.match(findings.map(({ message }) => message).join(), /no entry of the complete WAL creates lease 7/);
 });
+
+test('keeps the database as the base if the complete WAL has an uncertain outcome too', async (t) => {
+  const member = await startWith(t, [put('ghost', 'v', 7n), grant(7n)]);
+  publishAttributes(member);
+  member.apply(put('last'));
+  const index = member.lastIndex;
+  member.apply(put('other ghost', 'v', 8n), grant(8n));
+  const { base } = await recover([await stop(member, index)], {}, plainContext());
+  assert.equal(base.kind, 'database');
+});
