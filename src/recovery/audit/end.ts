@@ -11,6 +11,7 @@ import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
+import { scanLastPosition } from '../../state/last-position.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { type Anchor, canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
 import { compareWals, endsInBump, rowsAt } from '../../state/shared-history.ts';
@@ -23,7 +24,7 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { type AuditCase, describeEntries, nameKeysOf } from './case.ts';
 import { isFromStart, isMajority } from './source.ts';
-import { isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
+import { type DatabaseWitness, isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
 
 /** Records the losses that the WALs show, and the limits on what is known about the end. */
 export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
@@ -32,8 +33,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   if (claim.until) return;
   const foreign = witnesses.wals.filter((one) => !wals.includes(one));
   nameKeysOf(foreign, { after: 0, upTo: Infinity }, 'not-applied', audit);
-  for (const database of witnesses.databases)
-    if (foreign.some((one) => one === database.member?.wal)) audit.rivals.set(database, 'foreign');
+  for (const one of foreign) markForeign(one, audit);
   const later = (reason: string): void =>
     void losses.push({
       kind: 'later-writes',
@@ -67,6 +67,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   auditRenamedSegments(wals, audit);
   for (const one of wals) {
     if (await isPlaced(one, audit, isProven)) continue;
+    if (isProven) markForeign(one, audit);
     const reason = `nothing shows that ${one.name} is older`;
     const hasOtherInput = witnesses.databases.some(({ member }) => member !== one.member);
     if (isProven) later(reason);
@@ -127,6 +128,12 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   else if (!isMajority(preallocated, withPromotedLearners(result.schema)))
     limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
+}
+
+/** Records that the databases beside a WAL may be of another history, so that their other keys are named. */
+function markForeign(one: WalWitness, { witnesses, rivals }: AuditCase): void {
+  for (const database of witnesses.databases)
+    if (database.member?.wal === one) rivals.set(database, 'foreign');
 }
 
 /** Returns whether the member was added as a learner, and not promoted. In etcd 3.4, an update clears that flag in its row. */
@@ -290,8 +297,21 @@ async function findEndLoss(
   const isRestIntact =
     member !== undefined &&
     databases.every(({ damage }) => damage === undefined) &&
-    (await isUndamaged(member));
+    (await isUndamaged(member)) &&
+    !(isProven && (await hasLaterPage(installed, audit)));
   return isRestIntact ? undefined : 'ends in a torn write or in damage';
+}
+
+/** Returns whether any page has a later revision than the result. A stale meta page leaves such pages outside of the tree. */
+async function hasLaterPage(
+  databases: readonly DatabaseWitness[],
+  { result, pacer }: AuditCase,
+): Promise<boolean> {
+  for (const { source, metas } of databases) {
+    const { revision } = await scanLastPosition({ source, pageSize: metas!.pageSize, pacer });
+    if (revision > result.revision) return true;
+  }
+  return false;
 }
 
 /** Returns a loss for the writes after the result, unless they certainly were never acknowledged. */
