@@ -4,6 +4,7 @@ import { join, relative } from 'node:path';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { HEADER_SIZE, PAGE_BRANCH, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
 import { encodeMetaPage, type Meta, readMetas } from '../../src/format/bolt/meta.ts';
+import { ALARM_ACTION } from '../../src/format/proto/rpcpb.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
 import type { SnapPoint } from '../../src/member/start.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
@@ -105,6 +106,11 @@ const MEMBER_DAMAGE: Record<string, (member: SimulatedMember) => void> = {
   'a lost lease': (member) => member.misapply(grant(8n)),
   'an old consistent index': row('meta', 'consistent_index', encodeIndex(8)),
   'an entry of a newer version': (member) => void member.append(Uint8Array.of(0xa2, 0x01, 0x00)),
+  'an alarm that stops only etcd 3.5'(member) {
+    member.backend.delete('meta', text('storageVersion'));
+    member.backend.put('cluster', text('clusterVersion'), text('3.5.0'));
+    member.append({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: 7 } });
+  },
   'a malformed lease': row('lease', '12345678', '\xff'),
   'a malformed user': row('authUsers', 'root', '\xff'),
   'a malformed alarm': row('alarm', '\xff', ''),
