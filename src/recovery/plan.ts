@@ -217,10 +217,22 @@ async function furthestAttempt(planning: Planning): Promise<Attempt> {
   const start = hasOnlyEntries ? emptyBase(wals[0]!.path, version) : bumped;
   const attempt = start ? await replayTo(start, { ...job, goal: { ...EVERYTHING, index: 0 } }) : found;
   const after = bumped ? 0 : attempt && startOfGap(attempt, planning);
-  const behindGap = after === undefined ? undefined : await replayBehindGap(attempt!, after, job);
-  if (behindGap) return { ...attempt!, behindGap, revision: behindGap.revision, isAtGoal: false };
+  const state = attempt && after === 0 ? await withoutReplay(attempt, job) : attempt;
+  const behindGap = after === undefined ? undefined : await replayBehindGap(state!, after, job);
+  if (behindGap) return { ...state!, behindGap, revision: behindGap.revision, isAtGoal: false };
   if (!found) throw nothingLeft(planning);
   return found;
+}
+
+/** Returns the attempt at its base. Entries that were applied to it would otherwise precede the earlier ones, and repeat. */
+async function withoutReplay(attempt: Attempt, job: ReplayJob): Promise<Attempt> {
+  const { base, replay } = attempt;
+  if (!replay) return attempt;
+  const { rows, revision, point } = (await replayTo(base, {
+    ...job,
+    goal: { ...EVERYTHING, index: base.point!.index },
+  }))!;
+  return { ...attempt, rows, revision, point, replay: undefined };
 }
 
 /** Returns whether the base is the backup of a restore, and a guard names a revision that only a bump can have reached. */
