@@ -14,13 +14,14 @@ import {
   placeState,
   authLeadOf,
 } from '../../state/comparison.ts';
-import { lastWritesOf, leadsTo, shareMember, writeIn } from '../../state/shared-history.ts';
+import { lastWritesOf, leadsTo, requestIn, shareMember, writeIn } from '../../state/shared-history.ts';
 import { REVOCATION } from '../../check/agreement/writes.ts';
+import { ROOT } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, findContradiction } from './case.ts';
+import { ACCOUNT_WRITES, type AuditCase, findContradiction } from './case.ts';
 import { lastAppliedIn } from './earlier-spans.ts';
 import {
   EMPTY_NAME,
@@ -117,10 +118,21 @@ async function hasOtherAccounts(empty: PlacedState, audit: AuditCase): Promise<b
       .spans()
       .filter(isCertainSpan)
       .map((span) => withoutKeys({ owner, span, after: 0, upTo: lastAppliedIn(span, result) }));
+    if (links.slice(1).some(hasRefusableChange)) continue;
     const replayed = links.length > 0 ? await replayLinks(links, empty, audit, {}) : undefined;
     if (!replayed || replayed.ambiguous.length + replayed.disputed.length > 0) continue;
     if (authLeadOf(placeState(replayed.rows, 'the replay'), result) !== 0) continue;
     if (await findDifferentRow(result.rows, replayed.rows, ACCOUNT_BUCKETS, pacer)) return true;
+  }
+  return false;
+}
+
+/** Returns whether a user other than root changes users or roles. A lost entry may have enabled authentication before. */
+function hasRefusableChange(link: EntryLink): boolean {
+  for (const entry of link.span.entries(link)) {
+    const request = requestIn(entry);
+    const username = request?.header?.username;
+    if (username && username !== ROOT && ACCOUNT_WRITES.some((name) => request[name])) return true;
   }
   return false;
 }
