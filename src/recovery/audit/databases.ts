@@ -232,6 +232,12 @@ function placeDatabase(
       : `${name} is of another history, and may hold later writes`;
     return { kind: 'history', message };
   }
+  // The free pages of a backup can hold an index from before the restore. A later entry would not have a lower revision.
+  const hasOldIndex =
+    database.isTreeIntact &&
+    isRestored(audit) &&
+    revision < result.revision &&
+    (schema?.consistentIndex ?? Infinity) <= result.index;
   // An undamaged file at the same revision is compared instead.
   const isLater =
     origin && !isEdited(origin)
@@ -239,7 +245,7 @@ function placeDatabase(
           (revision > result.revision && !endsInBump(new BoltView(database.source), revision))) &&
         !isJudgedByWal(database, audit) &&
         !isRollbackOfInput(database, audit)
-      : revision > result.revision || (damage !== undefined && index > result.index);
+      : revision > result.revision || (damage !== undefined && index > result.index && !hasOldIndex);
   if (!isLater || claim.until) return undefined;
   const position = revision > result.revision ? `revision ${revision}` : `entry ${index}`;
   return {

@@ -54,7 +54,7 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
     if (!isShown) {
       later(reason);
       nameKeysOf([one], { after: 0, upTo: Infinity }, 'not-applied', audit);
-    } else if (audit.ownWals.size === 0) limits.push(reason);
+    } else limits.push(reason);
   }
   const tail = findTail(wals, ends, audit);
   if (tail) {

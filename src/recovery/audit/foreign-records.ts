@@ -21,16 +21,17 @@ export const FOREIGN_RECORDS_MIN = 3;
 
 /**
  * Returns whether the readable records of a database differ from the result in more than damage explains: one has
- * another key and another value at the same position, several have other keys, most have other values, or a
- * complete WAL has never written several of their keys.
+ * another key and another value at the same position, several have other keys, most have other values, a
+ * complete WAL has never written several of their keys, or several are later than the last write of their key.
  */
 export async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<boolean> {
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
-  const absent = new Set<string>();
+  /** The newest revision of each key among the puts that the result lacks. */
+  const absent = new Map<string, number>();
   let hasOtherWrite = false;
   await comparePuts(database, audit, 0, ({ key, value, revision, own, isEqual }) => {
     if (own) (isEqual ? equal : different).add(revision);
-    else absent.add(key);
+    else absent.set(key, Math.max(revision, absent.get(key) ?? 0));
     const other = own && !isEqual ? keyValue.decode(own) : undefined;
     if (!other || latin1(other.key) === key) return;
     renamed.add(revision);
@@ -40,8 +41,25 @@ export async function hasForeignRecords(database: DatabaseWitness, audit: AuditC
     hasOtherWrite ||
     renamed.size >= FOREIGN_RECORDS_MIN ||
     different.size >= Math.max(FOREIGN_RECORDS_MIN, equal.size) ||
-    (await hasUnloggedKeys(absent, audit))
+    (await hasUnloggedKeys(new Set(absent.keys()), audit)) ||
+    (await hasOvertakenKeys(absent, audit))
   );
+}
+
+/** Returns whether the result has an older record of several keys. A compaction removes a put only for a later write. */
+async function hasOvertakenKeys(
+  absent: ReadonlyMap<string, number>,
+  { result, pacer }: AuditCase,
+): Promise<boolean> {
+  const compacted = new Map([...absent].filter(([, revision]) => revision <= result.compactRevision));
+  if (compacted.size < FOREIGN_RECORDS_MIN) return false;
+  const overtaken = new Set<string>();
+  await eachRecord(result.rows, { pacer, report() {} }, ({ main, isEmpty, keyStart, keyEnd }, { value }) => {
+    const key = isEmpty ? '' : latin1(value.subarray(keyStart, keyEnd));
+    if (main < (compacted.get(key) ?? 0)) overtaken.add(key);
+    else overtaken.delete(key);
+  });
+  return overtaken.size >= FOREIGN_RECORDS_MIN;
 }
 
 /** Returns whether no entry of a complete WAL writes several of these `latin1` keys. Removes the others from the set. */

@@ -38,6 +38,12 @@ export class LeafReader {
     return { records, isIntact: records.length === count };
   }
 
+  /** Returns the position of the first element if it continues a transaction, even if its value is damaged. */
+  continuationOf(leaf: Page): { main: number; sub: number } | undefined {
+    const first = this.#revisionAt(leaf, leaf.keyStart(0));
+    return first && first.sub > 0 ? { main: first.main, sub: first.sub } : undefined;
+  }
+
   /** Returns whether the first `count` elements all have a revision below `revision`. Decodes no value. */
   isBelow(leaf: Page, count: number, revision: number): boolean {
     if (HEADER_SIZE + ELEMENT_SIZE * count > leaf.size) return false;

@@ -14,6 +14,7 @@ import { REVISION_SIZE, TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
+import type { TreeLeaves } from './tree-leaves.ts';
 import { readStateTree, type StateTree } from './tree.ts';
 
 const FIRST_BUCKET = Buffer.from(BUCKETS[0]);
@@ -54,22 +55,29 @@ export interface ScanFilter {
   isObsolete: (record: FoundRecord) => boolean;
 }
 
-/** Returns the records of all leaves of bucket `key`, except for `skipped` pages and filtered records. */
+/**
+ * Returns the records of all leaves of bucket `key`, except for `skipped` pages and filtered records. `continuations`
+ * are the damaged records with which a leaf continues a transaction.
+ */
 export async function scanRecords(
   file: PagedFile,
   origin: RecordOrigin,
   skipped: Uint8Array,
   { settledRevision, isObsolete }: ScanFilter,
-): Promise<FoundRecord[]> {
+): Promise<Pick<TreeLeaves, 'records' | 'continuations'>> {
   const reader = new LeafReader(origin);
   const found: FoundRecord[] = [];
+  const continuations: TreeLeaves['continuations'] = [];
   await eachPageOutsideValues(file, skipped, (page) => {
     const count = countElements(page);
     if (count === 0 || reader.isBelow(page, count, settledRevision)) return;
     const leaf = withOverflow(page, count, file);
-    for (const record of reader.read(leaf, count).records) if (!isObsolete(record)) found.push(record);
+    const { records, isIntact } = reader.read(leaf, count);
+    for (const record of records) if (!isObsolete(record)) found.push(record);
+    const continuation = isIntact ? undefined : reader.continuationOf(leaf);
+    if (continuation) continuations.push(continuation);
   });
-  return found;
+  return { records: found, continuations };
 }
 
 const isRevisionSize = (size: number): boolean => size === REVISION_SIZE || size === TOMBSTONE_SIZE;

@@ -35,7 +35,7 @@ export class RecordSet {
   /** The best copy of each record, in revision order. */
   records: FoundRecord[] = [];
   readonly coverages: RecordCoverage[] = [];
-  /** The positions at which a branch shows that a transaction continues in a damaged page. */
+  /** The positions at which a branch or a leaf shows that a transaction continues in a damaged page. */
   continuations: TreeLeaves['continuations'] = [];
   /** Whether a tree may have led to a leaf of an older commit. */
   mayHaveStaleLeaf = false;
@@ -68,6 +68,12 @@ export class RecordSet {
       mayBeStale,
       survivedRevision: holes.length > 0 ? finishedRevision : compactRevision,
     });
+  }
+
+  /** Adds the result of a page scan. */
+  addScan({ records, continuations }: Pick<TreeLeaves, 'records' | 'continuations'>): void {
+    this.continuations = this.continuations.concat(continuations);
+    this.add(records);
   }
 
   /** Adds the records of a source that is known to be complete within some ranges. */

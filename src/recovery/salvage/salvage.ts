@@ -281,7 +281,7 @@ async function collect(
   // A file with a wrong SHA-256 may have filled a hole with a wrong record, of which another file has a good copy.
   const isAltered = files.length > 1 && files.some(({ database }) => database.digest === 'wrong');
   for (const { database, paged, usedPages } of hasHoles || isAltered || !isEndCertain ? files : [])
-    set.add(
+    set.addScan(
       await scanRecords(paged, database.newOrigin('page scan'), usedPages, set.scanFilter(database.file)),
     );
 
