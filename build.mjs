@@ -97,6 +97,7 @@ if (stampOf(buildStamp) !== sources) {
     keepNames: true,
     legalComments: 'none',
     external: NATIVE,
+    define: { PROGRAM_URL: '"../bundle/main.js"' },
     banner: {
       js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
     },

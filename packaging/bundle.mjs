@@ -1,8 +1,9 @@
 // Writes the files of the npm package from the compiler's output: the program, the library and its types.
 import { isAscii } from 'node:buffer';
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, posix, resolve } from 'node:path';
+import { deflateRawSync } from 'node:zlib';
 import { build } from 'esbuild';
 
 export const WORKERS = {
@@ -12,6 +13,9 @@ export const WORKERS = {
 };
 /** Packages with native code, which cannot be bundled. All of them are optional. */
 export const NATIVE = ['@node-rs/crc32', 'classic-level', 'zlib-sync'];
+
+/** Modules that only re-export large packages. Most commands need none of them, and must not pay for parsing them. */
+const DEFERRED = /-package\.js$/;
 
 const COMMON = {
   bundle: true,
@@ -43,11 +47,13 @@ export async function writePackage(folder) {
   // For an object instead of a string, esbuild would add an initialization call to every module.
   const define = { EMBEDDED_WORKERS: JSON.stringify(JSON.stringify(Object.fromEntries(code))) };
   const versionCheck = readFileSync('bin/etcdkit.js', 'utf8').replace(/^require\(.*\n/m, '');
+  const deferred = [];
   const program = await build({
     ...SCRIPT,
+    plugins: [asText(deferred)],
     entryPoints: ['dist/src/cli/main.js'],
     outfile: join(folder, 'etcdkit.cjs'),
-    define: { ...define, 'import.meta.url': '__fileUrl' },
+    define: { ...define, 'import.meta.url': '__fileUrl', PROGRAM_URL: '""' },
     banner: { js: `${versionCheck}const __fileUrl = require('node:url').pathToFileURL(__filename).href;` },
   });
   await build({
@@ -56,12 +62,50 @@ export async function writePackage(folder) {
     packages: 'external',
     entryPoints: ['dist/src/index.js'],
     outfile: join(folder, 'index.js'),
-    define,
+    define: { ...define, PROGRAM_URL: '"./etcdkit.cjs"' },
+    plugins: [asFiles(folder)],
   });
   writeTypes(folder);
   writeCodeCache(folder);
-  const inputs = [workers, program].flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const inputs = [workers, program, ...deferred].flatMap(({ metafile }) => Object.keys(metafile.inputs));
   writeFileSync(join(folder, 'THIRD-PARTY.txt'), licensesOf(inputs));
+}
+
+/** Returns a plugin that stores each deferred module as a string, which is compiled on import. `builds` receives them. */
+function asText(builds) {
+  const load = async ({ path }) => {
+    // Unused parts of the AWS SDK are dropped only from its ES modules.
+    const result = await build({
+      ...SCRIPT,
+      entryPoints: [path],
+      mainFields: ['module', 'main'],
+      write: false,
+    });
+    builds.push(result);
+    // Every start reads and copies the whole program, so the string is also compressed.
+    const packed = deflateRawSync(result.outputFiles[0].contents, { level: 9 }).toString('base64');
+    const code = `require('node:zlib').inflateRawSync(Buffer.from('${packed}', 'base64')).toString()`;
+    return { contents: `new Function('module', 'require', ${code})(module, require);` };
+  };
+  // In a namespace of its own, the module is CommonJS despite the type of this package.
+  const namespace = 'deferred';
+  const setup = (bundler) => {
+    bundler.onResolve({ filter: DEFERRED }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path),
+      namespace,
+    }));
+    bundler.onLoad({ filter: DEFERRED, namespace }, load);
+  };
+  return { name: namespace, setup };
+}
+
+/** Returns a plugin that keeps each deferred module as a file. In one ES module, its imports would load at once. */
+function asFiles(folder) {
+  const copy = ({ path, resolveDir }) => {
+    copyFileSync(join(resolveDir, path), join(folder, posix.basename(path)));
+    return { path: `./${posix.basename(path)}`, external: true };
+  };
+  return { name: 'deferred', setup: (bundler) => bundler.onResolve({ filter: DEFERRED }, copy) };
 }
 
 /** Writes the cache after a check of a small backup, which runs the code that most commands share. */

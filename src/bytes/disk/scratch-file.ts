@@ -65,6 +65,13 @@ export class ScratchFile {
     this.#disk.close(this.#fd);
   }
 
+  /** Closes the file and ignores a failure, which cannot affect any data that was read from it. */
+  discard(): void {
+    try {
+      this.close();
+    } catch {}
+  }
+
   [Symbol.dispose](): void {
     this.close();
   }

@@ -19,8 +19,9 @@ export interface DurationProblem {
   problem: string;
 }
 
-/** Returns the duration in milliseconds, or Go's error message. */
-export function parseDuration(text: string): number | DurationProblem {
+/** Returns the duration in milliseconds, or Go's error message. `hasDays` adds the unit `d`, which Go lacks. */
+export function parseDuration(text: string, { hasDays = false } = {}): number | DurationProblem {
+  const units: typeof UNITS_MS = hasDays ? { ...UNITS_MS, d: 24 * UNITS_MS['h']! } : UNITS_MS;
   const quoted = JSON.stringify(text);
   const invalid = { problem: `time: invalid duration ${quoted}` };
   const negative = text.startsWith('-');
@@ -34,7 +35,7 @@ export function parseDuration(text: string): number | DurationProblem {
     const [part, amount = '', unit = ''] = match;
     if (!/\d/.test(amount)) return invalid;
     if (unit === '') return { problem: `time: missing unit in duration ${quoted}` };
-    const unitMs = Object.hasOwn(UNITS_MS, unit) ? UNITS_MS[unit] : undefined;
+    const unitMs = Object.hasOwn(units, unit) ? units[unit] : undefined;
     if (unitMs === undefined) {
       return { problem: `time: unknown unit ${JSON.stringify(unit)} in duration ${quoted}` };
     }

@@ -6,9 +6,14 @@ const LENGTH_MAX = 48;
 /** Printable ASCII and whitespace. */
 const TEXT = /^[\t\n\r\u0020-\u007e]*$/;
 
-/** Returns the start of the file as one quoted line, or undefined if it is not text. */
+/** A word that announces a secret, an assignment, or the start of a token. The rest of the text is not shown. */
+const SECRET = /(secret|passw(?:or)?d|token|key\b|=)\s*\S.*|(?=[\w+/]*\d)[\w+/]{16}.*/is;
+
+/** Returns the start of the file as one quoted line, or undefined if it is not text. A folder of backups can hold keys. */
 export function textStart(source: Source): string | undefined {
   if (source.size < LENGTH_MIN) return undefined;
   const start = Buffer.from(readAt(source, 0, Math.min(LENGTH_MAX, source.size))).toString('latin1');
-  return TEXT.test(start) ? JSON.stringify(start.replaceAll(/\s+/g, ' ').trim()) : undefined;
+  return TEXT.test(start)
+    ? JSON.stringify(start.replace(SECRET, '$1…').replaceAll(/\s+/g, ' ').trim())
+    : undefined;
 }

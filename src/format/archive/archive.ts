@@ -51,11 +51,15 @@ export interface ArchiveUsage {
   packedBytes?: () => number;
 }
 
+/** A secret key of age, `AGE-SECRET-KEY-…`, or an object that knows the key of one file. */
+export type AgeIdentity = string | { unwrapFileKey(): Uint8Array | null };
+
 export class Archive {
   /** Name of the archive in messages. */
   readonly file: string;
   readonly report: FindingSink;
   readonly limits: ArchiveLimits;
+  readonly identities: readonly AgeIdentity[];
   /** Receives the normalized name of each directory entry. */
   readonly onDirectory: ((name: string) => void) | undefined;
   /** Returns the size of the input file, or the number of bytes received so far from a stream. */
@@ -73,11 +77,13 @@ export class Archive {
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
     usage?: ArchiveUsage | undefined;
+    identities?: readonly AgeIdentity[] | undefined;
     onDirectory?: Archive['onDirectory'];
     isWanted?: ((name: string) => boolean) | undefined;
   }) {
     this.file = options.file;
     this.report = options.report;
+    this.identities = options.identities ?? [];
     this.onDirectory = options.onDirectory;
     this.#isWanted = options.isWanted;
     this.sizeBytes = options.sizeBytes;
@@ -94,9 +100,10 @@ export class Archive {
     return { file: this.file, offset: this.packedOffset ?? position };
   }
 
-  /** Returns the state for a compressed entry of this archive. */
+  /** Returns the state for a compressed entry of this archive, or for a wrapper in another one. */
   inside(name: string): Archive {
-    return new Archive({ file: `${this.file}, ${name}`, report: this.report, sizeBytes: this.sizeBytes });
+    const { report, sizeBytes, identities } = this;
+    return new Archive({ file: `${this.file}, ${name}`, report, sizeBytes, identities });
   }
 
   /** Counts uncompressed bytes. Throws `bundle.bomb` if the size or ratio limit is exceeded. */

@@ -42,14 +42,14 @@ export class ChunkReader {
   /** Buffers at least `size` bytes. Bytes read before a failure are kept. */
   async #gather(size: number): Promise<void> {
     // Copies the buffered bytes, because the source may reuse their buffer for the next chunk.
-    const parts: Uint8Array[] = [this.#rest.slice()];
+    const parts: Uint8Array[] = [Buffer.from(this.#rest)];
     let length = this.#rest.length;
     try {
       while (length < size) {
         const chunk = await this.#next();
         if (!chunk) break;
         length += chunk.length;
-        parts.push(chunk.slice());
+        parts.push(Buffer.from(chunk));
       }
     } finally {
       this.#rest = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
@@ -70,6 +70,11 @@ export class ChunkReader {
     const bytes = this.#rest.subarray(0, sizeMax);
     this.#advance(bytes.length);
     return bytes;
+  }
+
+  /** Consumes and yields all remaining bytes. */
+  async *rest(): AsyncGenerator<Uint8Array> {
+    for (let chunk = await this.some(); chunk; chunk = await this.some()) yield chunk;
   }
 
   /** Puts `bytes` back so that they are read again. They must be the end of the most recently returned bytes. */

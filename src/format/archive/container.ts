@@ -3,12 +3,13 @@ import { FileSource } from '../../bytes/disk/source.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
 import { foreignProgramOf } from './foreign-compression.ts';
 import { isTarStart } from './tar-header.ts';
+import { type WrapperName, wrapperOf } from './wrappers.ts';
 
 /** Number of bytes needed to recognize a tar archive. */
 export const START_SIZE = 512;
 
 /** `foreign` is a recognized but unsupported format. */
-type Container = 'gzip' | 'tar' | 'zip' | 'foreign';
+type Container = WrapperName | 'tar' | 'zip' | 'foreign';
 
 const DISK_FAILURES = new Set<ErrorCode>(['io.failed', 'io.short-read']);
 
@@ -17,10 +18,10 @@ const ZIP_STARTS = ['PK\u0003\u0004', 'PK\u0005\u0006'];
 
 /** Returns the format that the first 512 bytes of a file indicate, or undefined for a plain file. */
 export function containerOfStart(start: Uint8Array): Container | undefined {
-  if (start[0] === 0x1f && start[1] === 0x8b) return 'gzip';
   if (ZIP_STARTS.includes(Buffer.from(start.subarray(0, 4)).toString('latin1'))) return 'zip';
-  if (foreignProgramOf(start)) return 'foreign';
-  return isTarStart(start) ? 'tar' : undefined;
+  // A tar archive begins with a name, which can look like a short magic number.
+  if (isTarStart(start) && wrapperOf(start) !== 'gzip') return 'tar';
+  return wrapperOf(start) ?? (foreignProgramOf(start) ? 'foreign' : undefined);
 }
 
 /**

@@ -16,7 +16,7 @@ const PROBLEMS: ReadonlyArray<[is: (name: string) => boolean, problem: string]> 
   [(name) => name.split('/').length > DEPTH_MAX, 'its path is too deep'],
   [(name) => CONTROL.test(name), 'its name has control characters'],
   [(name) => name.includes('\\'), 'its name has a backslash, which is a separator on some systems'],
-  [(name) => name.startsWith('/') || DRIVE.test(name), 'its path is absolute'],
+  [(name) => DRIVE.test(name), 'its path names a drive'],
   [(name) => name.split('/').includes('..'), 'its path leads out of the archive'],
   [
     (name) => name.split('/').some((segment) => Buffer.byteLength(segment) > SEGMENT_BYTES_MAX),
@@ -29,7 +29,7 @@ export function problemOfName(name: string): string | undefined {
   return PROBLEMS.find(([is]) => is(name))?.[1];
 }
 
-/** Normalizes a name: `./a//b/` becomes `a/b`, and the archive's root becomes empty. */
+/** Normalizes a name: `./a//b/` and `/a/b` become `a/b`, and the archive's root becomes empty. */
 export function normalName(name: string): string {
   return name
     .split('/')

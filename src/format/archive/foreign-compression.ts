@@ -19,14 +19,8 @@ const ascii = (text: string): number[] => [...Buffer.from(text, 'latin1')];
 
 const PROGRAMS: readonly Program[] = [
   { name: 'xz', starts: [[0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00]] },
-  { name: 'zstd', starts: [[0x28, 0xb5, 0x2f, 0xfd]] },
   { name: 'bzip2', starts: [[0x42, 0x5a, 0x68]] },
   { name: 'lz4', starts: [[0x04, 0x22, 0x4d, 0x18]] },
-  {
-    name: 'age',
-    starts: [ascii('age-encryption.org/'), ascii('-----BEGIN AGE ENCRYPTED')],
-    decrypt: 'age -d -i KEY-FILE',
-  },
   {
     name: 'gpg',
     // RFC 4880 session key packet: a tag, a length of one or two bytes, and a version.

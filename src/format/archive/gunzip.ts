@@ -7,7 +7,7 @@ import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import { decodeGzipHeader, GZIP_MAGIC } from './gzip-header.ts';
 import { inflate } from './inflate.ts';
-import { passTail } from './tail.ts';
+import { passCompressedTail } from './tail.ts';
 
 const TRAILER_SIZE = 8;
 /** Maximum size of a gzip header. The extra field takes up to 64 KiB, and real names and comments are much shorter. */
@@ -23,16 +23,11 @@ export async function* gunzipMembers(input: ChunkReader, archive: Archive): Asyn
     for await (const chunk of inflate(input, archive)) {
       checksum = crc32(chunk, checksum);
       sizeBytes += chunk.length;
-      archive.packedOffset = input.position;
       yield chunk;
     }
     await checkTrailer(input, archive, { checksum, sizeBytes });
   } while (await isAtMember(input));
-  await passTail(input, archive, {
-    message: `the compressed data ends at ${input.position}, but other data follows`,
-    hint: 'it may be another gzip member whose first bytes are damaged',
-    whereOf: (offset) => ({ offset }),
-  });
+  await passCompressedTail(input, archive);
 }
 
 async function passHeader(input: ChunkReader, archive: Archive): Promise<void> {

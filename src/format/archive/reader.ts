@@ -1,6 +1,6 @@
 /**
- * The entry point for reading `.gz`, `.tar`, `.tar.gz`, `.zip` and plain files. The format is detected from the first
- * bytes. Memory use is constant, and nothing is written except a scratch file for a zip from standard input.
+ * The entry point for reading tar, zip and plain files, with any wrappers around them. The format is detected from the
+ * first bytes. Memory use is constant, and nothing is written except a scratch file for a zip from a stream.
  */
 import { basename } from 'node:path';
 import { onAsyncDispose } from '../../bytes/closing.ts';
@@ -9,23 +9,26 @@ import { type Disk, realDisk } from '../../bytes/disk/disk.ts';
 import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
 import type { ProgressSink } from '../../bytes/work/pacer.ts';
-import type { FindingSink } from '../../errors.ts';
-import { Archive, type ArchiveLimits, type ArchiveUsage } from './archive.ts';
+import { type FindingSink, ToolError } from '../../errors.ts';
+import { type AgeIdentity, Archive, type ArchiveLimits, type ArchiveUsage } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { containerOfName, containerOfStart, START_SIZE } from './container.ts';
 import { nameWithin, problemOfName } from './entry-name.ts';
 import { foreignCompression, foreignProgramOf } from './foreign-compression.ts';
-import { gunzipMembers } from './gunzip.ts';
 import { decodeGzipHeader } from './gzip-header.ts';
 import { PartContent } from './part-content.ts';
 import type { Part } from './part.ts';
 import { isTarStart } from './tar-header.ts';
 import { tarParts } from './tar-parts.ts';
+import { wrapperOf, WRAPPERS } from './wrappers.ts';
 import { zipParts } from './zip-parts.ts';
 
 export type { ArchiveLimits } from './archive.ts';
 export { nameWithin } from './entry-name.ts';
 export type { Part } from './part.ts';
+
+/** Limit on nested archives, and on nested wrappers. A zip inside a tar is common; deep nesting suggests an attack. */
+export const NESTING_MAX = 4;
 
 export interface ReadPartsOptions {
   /**
@@ -38,12 +41,16 @@ export interface ReadPartsOptions {
   /** Receives the name of each directory entry. */
   onDirectory?: ((name: string) => void) | undefined;
   limits?: Partial<ArchiveLimits> | undefined;
+  /** Secret keys for files that are encrypted with age. */
+  identities?: readonly AgeIdentity[] | undefined;
   /** The amounts so far, if this archive lies in another one. Reading adds to them. */
   usage?: ArchiveUsage | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
   /** A stream to read instead of a file. `path` is then its name in messages. */
   input?: AsyncIterable<Uint8Array> | undefined;
+  /** Whether the name of the stream ends with the name of a file, as a URL does. */
+  hasName?: boolean | undefined;
   /** Disk for the scratch copy of a zip from standard input. Defaults to the real disk. */
   disk?: Disk;
 }
@@ -61,25 +68,23 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     report: options.report,
     limits: options.limits,
     usage: options.usage,
+    identities: options.identities,
     onDirectory: options.onDirectory,
     isWanted: options.isWanted,
   });
   const input = new ChunkReader(
     archive.limited(source ? extentChunks(source, options) : (options.input ?? stdinChunks(options))),
   );
-  const name = source ? basename(path) : 'stdin';
+  const name = source || options.hasName ? basename(path) : 'stdin';
   try {
     const start = await input.peek(START_SIZE);
     const container = containerOfStart(start);
-    if (container === 'gzip') {
-      archive.packedOffset = 0;
-      const content = gunzipMembers(input, archive);
-      yield* gzipParts(archive.counted(content), { archive, name, start: start.slice() });
-    } else if (container === 'zip')
+    if (container === 'zip')
       yield* source ? zipParts(source, archive, options) : heldZipParts(input, archive, options);
     else if (container === 'tar') yield* tarParts(input, archive);
     else if (container === 'foreign')
       throw foreignCompression(source ? path : STDIN, archive.file, foreignProgramOf(start)!);
+    else if (container) yield* wrappedParts(input, { archive, name: nameOfContent(name, start), depth: 0 });
     else {
       noteName(archive, name);
       yield* onlyPart(input, { archive, name, sizeBytes: source?.size });
@@ -110,18 +115,32 @@ async function* heldZipParts(
   options: ReadPartsOptions,
 ): AsyncGenerator<Part> {
   using file = new ScratchFile(options.disk ?? realDisk());
-  for (let chunk = await input.some(); chunk; chunk = await input.some()) file.append(chunk);
+  for await (const chunk of input.rest()) file.append(chunk);
   yield* zipParts(file, archive, options);
 }
 
-async function* gzipParts(
-  chunks: AsyncIterable<Uint8Array>,
-  { archive, name, start }: { archive: Archive; name: string; start: Uint8Array },
+/** Removes the wrapper at the start of `outer` and the wrappers in it, and yields the parts of the content. */
+async function* wrappedParts(
+  outer: ChunkReader,
+  { archive, name, depth }: { archive: Archive; name: string; depth: number },
 ): AsyncGenerator<Part> {
-  const input = new ChunkReader(chunks);
+  if (depth === NESTING_MAX)
+    throw new ToolError('kind.unknown', `${archive.file} is packed more than ${NESTING_MAX} times`);
+  const wrapper = wrapperOf(await outer.peek(START_SIZE))!;
+  const unwrap = await WRAPPERS[wrapper].load();
+  async function* content(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of unwrap(outer, depth === 0 ? archive : archive.inside(`inner ${wrapper}`))) {
+      if (depth === 0) archive.packedOffset = outer.position;
+      yield chunk;
+    }
+  }
+  archive.packedOffset ??= 0;
+  const input = new ChunkReader(archive.counted(content()));
   await using _ = onAsyncDispose(() => input.close());
-  if (isTarStart(await input.peek(START_SIZE))) yield* tarParts(input, archive);
-  else yield* onlyPart(input, { archive, name: nameOfContent(name, start), sizeBytes: undefined });
+  const start = await input.peek(START_SIZE);
+  if (isTarStart(start)) yield* tarParts(input, archive);
+  else if (wrapperOf(start)) yield* wrappedParts(input, { archive, name, depth: depth + 1 });
+  else yield* onlyPart(input, { archive, name, sizeBytes: undefined });
 }
 
 /** Returns the name that gunzip would use: the name without `.gz`, or else the name in the header. */

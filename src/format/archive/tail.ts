@@ -1,4 +1,4 @@
-/** Checks the bytes after the end of an archive or gzip stream. Zeros are accepted as padding. */
+/** Checks the end of an archive or a compressed stream. Zeros after it are accepted as padding. */
 import { oddByteOf } from '../../bytes/disk/chunks.ts';
 import type { Where } from '../../errors.ts';
 import type { Archive } from './archive.ts';
@@ -27,4 +27,20 @@ export async function passTail(
       hint,
     });
   }
+}
+
+/** Like {@link passTail}, at the end of compressed data. */
+export function passCompressedTail(input: ChunkReader, archive: Archive): Promise<void> {
+  return passTail(input, archive, {
+    message: `the compressed data ends at ${input.position}, but other data follows`,
+    hint: 'it may be more compressed data whose first bytes are damaged',
+    whereOf: (offset) => ({ offset }),
+  });
+}
+
+/** Consumes `size` bytes of compressed data and returns a copy. Throws `bundle.truncated` if there are fewer. */
+export async function takeExactly(input: ChunkReader, archive: Archive, size: number): Promise<Buffer> {
+  const bytes = await input.take(size);
+  if (bytes.length < size) throw archive.truncated('in the middle of compressed data', input.position);
+  return Buffer.from(bytes);
 }

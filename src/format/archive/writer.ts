@@ -2,6 +2,7 @@
  * The entry point for writing `.tar`, `.tar.gz` and `.gz`. Times, owners, modes and the gzip header are fixed, so the
  * same files produce the same bytes.
  */
+import { pipeline as startPipeline } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { pack, type Pack } from 'tar-stream';
@@ -46,6 +47,11 @@ export async function writeArchive(
   };
   if (format === 'tar') return drain(bytes);
   await pipeline(bytes, createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_SIZE }), drain);
+}
+
+/** Yields the chunks as gzip, and rethrows their error. They must not share a buffer. */
+export function gzipChunks(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  return startPipeline(chunks, createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_SIZE }), () => {});
 }
 
 async function* tarOf(files: readonly ArchiveFile[]): AsyncGenerator<Uint8Array, void> {

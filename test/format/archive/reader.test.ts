@@ -41,7 +41,6 @@ test('detects no format for a plain or missing file', (t) => {
 
 const foreign: Array<[name: string, start: Buffer, message: RegExp, hint: string]> = [
   ['a.xz', Buffer.from('fd377a585a000004', 'hex'), /compressed with xz/, 'unpack it first: xz -dk '],
-  ['a.age', Buffer.from('age-encryption.org/v1\n-> X25519 '), /encrypted with age/, 'age -d -i KEY-FILE '],
   // Session key packets for an RSA key, an elliptic curve key and a passphrase.
   ['a.gpg', Buffer.from('85018c03ee51052b', 'hex'), /encrypted with gpg/, 'decrypt it first: gpg -d '],
   ['b.gpg', Buffer.from('845e03ee51052b87', 'hex'), /encrypted with gpg/, 'decrypt it first: gpg -d '],

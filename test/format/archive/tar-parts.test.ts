@@ -36,8 +36,8 @@ const base256 = (first: number, last: number): Buffer => {
 const REFUSED: ReadonlyArray<[entries: Buffer, message: RegExp]> = [
   [tarEntry({ name: '../out', content: X }), /leads out/],
   [tarEntry({ name: 'a/../../out', content: X }), /leads out/],
-  [tarEntry({ name: '/etc/cron.d/x', content: X }), /absolute/],
-  [tarEntry({ name: 'C:x', content: X }), /absolute/],
+  [tarEntry({ name: '/../etc/cron.d/x', content: X }), /leads out/],
+  [tarEntry({ name: 'C:x', content: X }), /drive/],
   [tarEntry({ name: '..\\out', content: X }), /backslash/],
   [tarEntry({ name: 'a\u001b[2J', content: X }), /control/],
   [tarEntry({ name: './/', content: X }), /directory with content/],

@@ -17,7 +17,7 @@ type ZipEntry = Parameters<typeof zipOfEntries>[0][number];
 
 const REFUSED: ReadonlyArray<[entry: ZipEntry, message: RegExp]> = [
   [{ name: '../out', content }, /leads out/],
-  [{ name: '/etc/passwd', content }, /absolute/],
+  [{ name: '/../etc/passwd', content }, /leads out/],
   [{ name: 'a\\..\\b', content }, /backslash/],
   [{ name: 'link', content, attributes: 0o120777 * 2 ** 16 }, /link or device/],
   [{ name: 'device', content, attributes: 0o060777 * 2 ** 16 }, /link or device/],

@@ -1,0 +1,122 @@
+/** Encrypts and decrypts age files (age-encryption.org/v1). No message holds a part of a secret key. */
+import { ToolError, UnsupportedError, UsageError } from '../../errors.ts';
+import type { AgeIdentity, Archive } from './archive.ts';
+import { ChunkReader } from './chunk-reader.ts';
+
+/** Enough for hundreds of recipients. The package would read a header without an end into memory. */
+const HEADER_SIZE_MAX = 1 << 20;
+const ARMOR_END = '-----END AGE ENCRYPTED FILE-----';
+const ARMOR_LINE_MAX = 1024;
+
+/** Returns the chunks as a stream that owns its buffers. */
+function streamOf(chunks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await iterator.next();
+      if (done) controller.close();
+      else controller.enqueue(new Uint8Array(value));
+    },
+  });
+}
+
+/**
+ * Yields the plain content. Throws `bundle.identity` if no identity fits, which leaves the file unchecked, and
+ * `bundle.age` if the file is damaged or truncated.
+ */
+export async function* decryptAge(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
+  const { Decrypter } = await import('./age-package.ts');
+  const decrypter = new Decrypter();
+  for (const identity of archive.identities) {
+    try {
+      decrypter.addIdentity(identity);
+    } catch {
+      throw new UsageError('usage', 'an identity is not a valid secret key of age');
+    }
+  }
+  // The identities are tried in order, so this one is reached only if the header is valid and no other one fits.
+  decrypter.addIdentity({ unwrapFileKey: () => Promise.reject(noIdentity(archive)) });
+  if (!Buffer.from(await input.peek(HEADER_SIZE_MAX)).includes('\n--- '))
+    throw archive.corrupt('bundle.age', 'the age header does not end', { where: { offset: 0 } });
+  try {
+    yield* await decrypter.decrypt(streamOf(input.rest()));
+  } catch (cause) {
+    if (cause instanceof ToolError) throw cause;
+    throw archive.corrupt('bundle.age', 'the encrypted data is damaged or truncated', { cause });
+  }
+}
+
+function noIdentity({ file, identities }: Archive): UnsupportedError {
+  const problem = identities.length === 0 ? '' : ', for another identity';
+  return new UnsupportedError('bundle.identity', `${file} is encrypted with age${problem}`, {
+    where: { file },
+    hint: 'pass the file with its secret key: --identity FILE',
+  });
+}
+
+/** Like {@link decryptAge}, for a file of `age --armor`. */
+export function decryptArmored(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
+  return decryptAge(new ChunkReader(decodeArmor(input, archive)), archive);
+}
+
+/** Yields the binary age file that `age --armor` wrote as lines of base64. Throws `bundle.age` or `bundle.truncated`. */
+async function* decodeArmor(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
+  let rest = '';
+  let lineCount = 0;
+  let hasEnded = false;
+  const decode = (lines: readonly string[]): Uint8Array => {
+    let text = '';
+    for (const line of lines.map((one) => one.trim())) {
+      if (lineCount++ === 0 || line === '') continue;
+      if (hasEnded || (line !== ARMOR_END && !/^[A-Za-z0-9+/]+=*$/.test(line)))
+        throw archive.corrupt('bundle.age', `line ${lineCount} of the armor is damaged`);
+      hasEnded = line === ARMOR_END;
+      if (!hasEnded) text += line;
+    }
+    return Buffer.from(text, 'base64');
+  };
+  for await (const chunk of input.rest()) {
+    const lines = (rest + Buffer.from(chunk).toString('latin1')).split('\n');
+    rest = lines.pop()!;
+    if (rest.length > ARMOR_LINE_MAX) throw archive.corrupt('bundle.age', 'a line of the armor does not end');
+    yield decode(lines);
+  }
+  yield decode([rest]);
+  if (!hasEnded) throw archive.truncated('before the last line of its armor', input.position);
+}
+
+export interface AgeEncryption {
+  /** Yields the encrypted file. Call it once. */
+  encrypt(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
+  /** Decrypts that one file, so that it can be read back without the secret key of a recipient. */
+  identity: AgeIdentity;
+}
+
+/** Prepares the encryption of one file to public keys, `age1…`. Throws `usage` if one of them is invalid. */
+export async function startEncryption(recipients: readonly string[]): Promise<AgeEncryption> {
+  const { Encrypter } = await import('./age-package.ts');
+  const encrypter = new Encrypter();
+  for (const [index, recipient] of recipients.entries()) {
+    try {
+      encrypter.addRecipient(recipient);
+    } catch {
+      // The value is not shown, because it may be a secret key that was passed by mistake.
+      throw new UsageError('usage', `recipient ${index + 1} is not a public key of age`, {
+        hint: 'pass the key that begins with age1; age-keygen -y FILE prints it',
+      });
+    }
+  }
+  let fileKey: Uint8Array | null = null;
+  encrypter.addRecipient({
+    wrapFileKey(key) {
+      fileKey = key;
+      return [];
+    },
+  });
+  return {
+    async *encrypt(chunks) {
+      yield* await encrypter.encrypt(streamOf(chunks));
+    },
+    identity: { unwrapFileKey: () => fileKey },
+  };
+}

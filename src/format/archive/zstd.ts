@@ -1,0 +1,102 @@
+/**
+ * Decompresses zstd (RFC 8878) with fzstd. This module reads the frames itself and passes on one block at a time,
+ * because fzstd ignores the checksum and limits neither its window nor the output of one call.
+ */
+import { Decompress } from 'fzstd';
+import xxhash from 'xxhash-wasm';
+import { UnsupportedError } from '../../errors.ts';
+import type { Archive } from './archive.ts';
+import type { ChunkReader } from './chunk-reader.ts';
+import { passCompressedTail, takeExactly } from './tail.ts';
+
+const MAGIC = 0xfd2fb528;
+/** The magic number of a skippable frame, without its lowest four bits. */
+const SKIPPABLE = 0x184d2a5;
+const WORD_SIZE = 4;
+const BLOCK_HEADER_SIZE = 3;
+const BLOCK_SIZE_MAX = 128 << 10;
+const RLE_BLOCK = 1;
+/** The limit of the zstd program without `--long`. */
+const WINDOW_SIZE_MAX = 128 << 20;
+
+/** Yields the content of all frames and reports trailing data. Throws `bundle.zstd` or `bundle.truncated`. */
+export async function* decompressZstd(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
+  do {
+    const magic = await takeExactly(input, archive, WORD_SIZE);
+    if (magic.readUInt32LE() === MAGIC) yield* frameContent(input, archive, magic);
+    else await skipFrame(input, archive);
+  } while (isFrameStart(Buffer.from(await input.peek(WORD_SIZE))));
+  await passCompressedTail(input, archive);
+}
+
+function isFrameStart(word: Buffer): boolean {
+  return (
+    word.length === WORD_SIZE && (word.readUInt32LE() === MAGIC || word.readUInt32LE() >>> 4 === SKIPPABLE)
+  );
+}
+
+async function skipFrame(input: ChunkReader, archive: Archive): Promise<void> {
+  let left = (await takeExactly(input, archive, WORD_SIZE)).readUInt32LE();
+  while (left > 0) left -= (await takeExactly(input, archive, Math.min(left, BLOCK_SIZE_MAX))).length;
+}
+
+async function* frameContent(
+  input: ChunkReader,
+  archive: Archive,
+  magic: Buffer,
+): AsyncGenerator<Uint8Array> {
+  const damage = (what: string, cause?: unknown): Error =>
+    archive.corrupt('bundle.zstd', what, { where: { offset: input.position }, cause });
+  const hash = (await xxhash()).create64();
+  const blocks: Uint8Array[] = [];
+  const decoder = new Decompress((block) => {
+    hash.update(block);
+    blocks.push(block);
+  });
+  const decode = (bytes: Uint8Array, isLast = false): Uint8Array[] => {
+    try {
+      decoder.push(bytes, isLast);
+    } catch (error) {
+      throw damage('the compressed data is damaged', error);
+    }
+    return blocks.splice(0);
+  };
+
+  const { header, hasChecksum } = await readFrameHeader(input, archive);
+  decode(Buffer.concat([magic, header]));
+  for (let isLast = false; !isLast;) {
+    const blockHeader = await takeExactly(input, archive, BLOCK_HEADER_SIZE);
+    const word = blockHeader.readUIntLE(0, BLOCK_HEADER_SIZE);
+    const size = word >>> 3;
+    if (size > BLOCK_SIZE_MAX) throw damage(`a block has ${size} bytes, but zstd allows ${BLOCK_SIZE_MAX}`);
+    const content = await takeExactly(input, archive, ((word >>> 1) & 3) === RLE_BLOCK ? 1 : size);
+    isLast = (word & 1) === 1;
+    yield* decode(Buffer.concat([blockHeader, content]));
+  }
+  const checksum = await takeExactly(input, archive, hasChecksum ? WORD_SIZE : 0);
+  yield* decode(checksum, true);
+  if (hasChecksum && BigInt(checksum.readUInt32LE()) !== BigInt.asUintN(32, hash.digest()))
+    throw damage('the content does not match its XXH64 checksum');
+}
+
+/** Reads the header after the magic number. Throws `bundle.compression` for a dictionary or a large window. */
+async function readFrameHeader(
+  input: ChunkReader,
+  archive: Archive,
+): Promise<{ header: Buffer; hasChecksum: boolean }> {
+  const [descriptor = 0] = await input.peek(1);
+  const isOneSegment = (descriptor & 0x20) !== 0;
+  const dictionarySize = [0, 1, 2, 4][descriptor & 3]!;
+  const lengthSize = [Number(isOneSegment), 2, 4, 8][descriptor >>> 6]!;
+  const header = await takeExactly(input, archive, 1 + Number(!isOneSegment) + dictionarySize + lengthSize);
+  // The window of a single segment is its content, whose length is the last field.
+  const windowSize = isOneSegment
+    ? header.subarray(-lengthSize).reduceRight((sum, byte) => sum * 256 + byte, 0)
+    : 2 ** (10 + (header[1]! >>> 3)) * (1 + (header[1]! & 7) / 8);
+  if (dictionarySize > 0 || windowSize > WINDOW_SIZE_MAX) {
+    const message = `${archive.file} is compressed with zstd, with a dictionary or a window above 128 MiB`;
+    const where = { file: archive.file };
+    throw new UnsupportedError('bundle.compression', message, { where, hint: 'unpack it with zstd first' });
+  }
+  return { header, hasChecksum: (descriptor & 4) !== 0 };
+}

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { deflateSync, gzipSync } from 'node:zlib';
+import { CorruptError } from '../../../src/errors.ts';
+import { partsOf, tarOf } from '../../support/archives.ts';
+import { readFixture } from '../../support/fixtures.ts';
+import { encrypted, IDENTITY } from '../../support/layouts.ts';
+
+const BACKUP = readFixture('snap/snap-3.6.db');
+const ZSTD = readFixture('wrappers/snap.zst');
+const AGE = readFixture('wrappers/snap.zst.age');
+const FILES = {
+  zlib: deflateSync(BACKUP),
+  zstd: ZSTD,
+  lzw: readFixture('wrappers/snap.Z'),
+  age: AGE,
+  armor: readFixture('wrappers/snap.zst.pem'),
+};
+
+function read(
+  bytes: Uint8Array,
+  { chunkSize = 1 << 16, identities = [IDENTITY] } = {},
+): ReturnType<typeof partsOf> {
+  const count = Math.ceil(bytes.length / chunkSize);
+  const chunks = Array.from({ length: count }, (_, i) => bytes.subarray(i * chunkSize, (i + 1) * chunkSize));
+  return partsOf('stream', { input: Readable.from(chunks), identities });
+}
+
+for (const [name, file] of Object.entries(FILES)) {
+  test(`reads ${name} in chunks of any size`, async () => {
+    for (const chunkSize of [7, 1 << 16])
+      assert.deepEqual(await read(file, { chunkSize }), {
+        parts: { stdin: BACKUP },
+        findings: [],
+        error: undefined,
+      });
+  });
+
+  test(`reports truncated ${name}, and data after its end`, async () => {
+    for (const size of [60, file.length >> 1, file.length - 2])
+      assert.ok((await read(file.subarray(0, size))).error instanceof CorruptError, String(size));
+    const { error, findings } = await read(Buffer.concat([file, Buffer.from('more')]));
+    assert.ok(error instanceof CorruptError || findings[0]?.code === 'bundle.trailing');
+  });
+
+  // LZW has no checksum, and leaves that to the SHA-256 of its content.
+  if (name === 'lzw') continue;
+  test(`returns no other content for ${name} with a flipped bit`, async () => {
+    for (let at = file.length - 2; at > 40; at -= 23) {
+      const { error, parts } = await read(Buffer.from(file).fill(file[at]! ^ 4, at, at + 1));
+      assert.ok(error !== undefined || parts['stdin']!.equals(BACKUP), String(at));
+    }
+  });
+}
+
+test('reads several frames of zstd, and skips skippable ones', async () => {
+  const skippable = Buffer.from('502a4d1803000000010203', 'hex');
+  const { parts } = await read(Buffer.concat([skippable, ZSTD, skippable, ZSTD]));
+  assert.deepEqual(parts['stdin'], Buffer.concat([BACKUP, BACKUP]));
+});
+
+test('leaves zstd with a huge window unchecked', async () => {
+  assert.equal((await read(Buffer.from(ZSTD).fill(0xa8, 5, 6))).error?.code, 'bundle.compression');
+});
+
+test('finds a tar archive below nested wrappers', async () => {
+  const file = await encrypted(deflateSync(gzipSync(tarOf({ '/backup/a': BACKUP }))));
+  assert.deepEqual((await read(file)).parts, { 'backup/a': BACKUP });
+});
+
+test('tells a missing identity from damage', async () => {
+  assert.equal((await read(AGE, { identities: [] })).error?.code, 'bundle.identity');
+  const { error } = await read(AGE, { identities: [`${IDENTITY}X`] });
+  assert.equal(error?.code, 'usage');
+  assert.doesNotMatch(error.message, /AGE-SECRET/);
+});
