@@ -4,7 +4,15 @@
  */
 import { FOLDERS, RESOURCES } from './resources.ts';
 
-const REGISTRY_PREFIX = '/registry';
+/** The default of `--etcd-prefix`. */
+export const REGISTRY_PREFIX = '/registry';
+/** The default, and the prefixes of OpenShift's API servers. */
+const KNOWN_PREFIXES = [REGISTRY_PREFIX, '/kubernetes.io', '/openshift.io'];
+
+/** Returns the prefix of a key if a distribution is known to use it, and else undefined. */
+export function knownPrefixOf(key: string): string | undefined {
+  return KNOWN_PREFIXES.find((prefix) => key.startsWith(prefix) && key[prefix.length] === '/');
+}
 
 /** The parts of an object's key. */
 export interface RegistryKey {
@@ -31,7 +39,10 @@ export function registryRoot(prefix: string): string {
 }
 
 /** Returns the parts of a key, or undefined if it is outside `prefix` or does not name an object. */
-export function parseRegistryKey(key: string, prefix = REGISTRY_PREFIX): RegistryKey | undefined {
+export function parseRegistryKey(
+  key: string,
+  prefix = knownPrefixOf(key) ?? REGISTRY_PREFIX,
+): RegistryKey | undefined {
   const root = registryRoot(prefix);
   if (!key.startsWith(root)) return undefined;
   const parts = key.slice(root.length).split('/');

@@ -23,7 +23,7 @@ export interface FigureOptions {
   other?: string | undefined;
   /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */
   depth?: number | undefined;
-  /** Prefix of all Kubernetes keys. Defaults to `/registry`. */
+  /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
   registryPrefix?: string | undefined;
   /** WAL directory of the first input, if it is outside the member directory. */
   walDir?: string | undefined;
@@ -53,7 +53,7 @@ const ignore = (): void => {};
 /** Reads the inputs. Throws if one of them is missing or cannot be accessed. */
 export async function gatherFigures(path: string, options: FigureOptions, outer: Context): Promise<Figures> {
   await using context = sharingInputs(outer);
-  const { other, walDir, depth = 2, registryPrefix = '/registry' } = options;
+  const { other, walDir, depth = 2, registryPrefix } = options;
   const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
   const figures = await inspect(path, { grouping, walDir }, context);
   if (figures.verified.totalBytes === 0) assertAccessible(figures.verified);

@@ -1,5 +1,5 @@
 /** Collects the Kubernetes groups, the busiest keys and the writes by revision while `du` walks the records. */
-import { parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
+import { knownPrefixOf, parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
 import type { State } from '../../state/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
@@ -67,8 +67,8 @@ export class UsageTally implements SpaceObserver {
   readonly lead: LeadingWalk;
   /** The pages of the database, if the leading walk found them intact. */
   survey: PageSurvey | undefined;
-  readonly #registryPrefix: string;
-  readonly #root: string;
+  readonly #registryPrefix: string | undefined;
+  readonly #root: string | undefined;
   readonly #kinds = bySize(ROWS_SHOWN);
   readonly #namespaces = bySize(ROWS_SHOWN);
   /** Rows named `KIND/NAMESPACE`. Neither part contains a slash. */
@@ -83,10 +83,10 @@ export class UsageTally implements SpaceObserver {
   #binWidth = 1;
   #isKubernetes = false;
 
-  constructor(registryPrefix: string, lead: LeadingWalk) {
+  constructor(registryPrefix: string | undefined, lead: LeadingWalk) {
     this.lead = lead;
     this.#registryPrefix = registryPrefix;
-    this.#root = registryRoot(registryPrefix);
+    this.#root = registryPrefix === undefined ? undefined : registryRoot(registryPrefix);
   }
 
   readonly begin = ({ revision, compactRevision }: State): void => {
@@ -128,7 +128,9 @@ export class UsageTally implements SpaceObserver {
   }
 
   #pairOf(key: string): PairSums {
-    const folder = key.startsWith(this.#root) ? key.slice(0, key.lastIndexOf('/') + 1) : '';
+    const isInRegistry =
+      this.#root === undefined ? knownPrefixOf(key) !== undefined : key.startsWith(this.#root);
+    const folder = isInRegistry ? key.slice(0, key.lastIndexOf('/') + 1) : '';
     const known = this.#folders.get(folder);
     if (known) return known;
     if (this.#pending.size + this.#folders.size >= PENDING_MAX) this.#flush();

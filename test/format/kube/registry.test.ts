@@ -43,7 +43,9 @@ test('accepts other prefixes in any spelling', () => {
     assert.deepEqual(parseRegistryKey('/kubernetes.io/pods/a/b', prefix), pod);
   }
   assert.deepEqual(parseRegistryKey('/pods/a/b', '/'), pod);
-  assert.equal(parseRegistryKey('/kubernetes.io/pods/a/b'), undefined);
+  assert.deepEqual(parseRegistryKey('/kubernetes.io/pods/a/b'), pod);
+  assert.equal(parseRegistryKey('/kubernetes.io/pods/a/b', '/registry'), undefined);
+  assert.equal(parseRegistryKey('/other/pods/a/b'), undefined);
 });
 
 test('rejects keys that do not name an object', () => {

@@ -4,7 +4,12 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../../errors.ts';
 import { membersOf } from '../../../format/kube/members.ts';
-import { parseRegistryKey, type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
+import {
+  parseRegistryKey,
+  REGISTRY_PREFIX,
+  type RegistryKey,
+  registryRoot,
+} from '../../../format/kube/registry.ts';
 import type { Resource } from '../../../format/kube/resources.ts';
 import {
   decodeKubeHead,
@@ -17,11 +22,12 @@ import type { Context } from '../../../input/context.ts';
 import { type Deletion, findDeletion } from '../../../state/deletion.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
+import { findRegistryPrefix } from './prefix.ts';
 import { type IsMeant, meaningOf } from './resource-words.ts';
 
 export interface ObjectsOptions extends StateOptions {
-  /** The server's `--etcd-prefix`. */
-  registryPrefix: string;
+  /** The server's `--etcd-prefix`. By default it is found in the keys. */
+  registryPrefix?: string | undefined;
   /** Resource name as kubectl accepts it, such as `pods` or `deploy.apps`. Defaults to all kinds. */
   kind?: string | undefined;
   /** Namespace to select. Defaults to all namespaces and cluster-scoped objects. */
@@ -61,7 +67,10 @@ export async function readObjects<T>(
 ): Promise<T> {
   return readState(path, options, context, async (state) => {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
-    const root = Buffer.from(registryRoot(options.registryPrefix));
+    const { registryPrefix = await findRegistryPrefix(state.rows, pacer) } = options;
+    if (options.registryPrefix === undefined && registryPrefix !== REGISTRY_PREFIX)
+      context.notice?.(`reading the objects under ${registryPrefix}`);
+    const root = Buffer.from(registryRoot(registryPrefix));
     const range = { from: root, to: prefixEnd(root) };
     using directory = await KeyDirectory.read(state.rows, {
       disk: context.disk,
@@ -69,22 +78,24 @@ export async function readObjects<T>(
       range,
       report: state.report,
     });
-    return await read(new KubeObjects(state, directory, pacer, options));
+    return await read(new KubeObjects(state, directory, pacer, { ...options, registryPrefix }));
   });
 }
+
+type Selection = ObjectsOptions & { registryPrefix: string };
 
 export class KubeObjects {
   readonly state: State;
   readonly #directory: KeyDirectory;
   readonly #pacer: Pacer;
-  readonly #options: ObjectsOptions;
+  readonly #options: Selection;
   readonly #isMeant: IsMeant;
   /** A kind name that was requested but has no definition. The name is accepted only if a stored key uses it. */
   #unknownWord: string | undefined;
   #hasUnreadableDefinition = false;
   readonly #deletions = { count: 0, revision: 0 };
 
-  constructor(state: State, directory: KeyDirectory, pacer: Pacer, options: ObjectsOptions) {
+  constructor(state: State, directory: KeyDirectory, pacer: Pacer, options: Selection) {
     this.state = state;
     this.#directory = directory;
     this.#pacer = pacer;

@@ -6,8 +6,8 @@ export interface GroupingOptions {
   by: 'prefix' | 'kind' | 'namespace' | 'revisions';
   /** Number of path segments in a prefix group, or 0 for all. */
   depth: number;
-  /** Prefix of all Kubernetes keys. */
-  registryPrefix: string;
+  /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
+  registryPrefix: string | undefined;
 }
 
 /** A function that returns the name of a key's group. */

@@ -1,0 +1,31 @@
+/** Finds the `--etcd-prefix` of the API server that wrote a state. */
+import { latin1 } from '../../../bytes/memory/order.ts';
+import type { Pacer } from '../../../bytes/work/pacer.ts';
+import { parseRegistryKey, REGISTRY_PREFIX } from '../../../format/kube/registry.ts';
+import type { BackendView } from '../../../store/backend/backend.ts';
+import { eachRecord } from '../../../store/mvcc/records.ts';
+
+/** Number of objects after which one prefix has won. */
+const VOTES_ENOUGH = 1000;
+
+/** Returns the prefix under which most built-in objects lie. The default wins as soon as one key has it. */
+export async function findRegistryPrefix(rows: BackendView, pacer: Pacer): Promise<string> {
+  const votes = new Map([[REGISTRY_PREFIX, 0]]);
+  await eachRecord(rows, { pacer, report() {} }, ({ isEmpty, keyStart, keyEnd }, { value }) => {
+    const key = isEmpty ? '' : latin1(value.subarray(keyStart, keyEnd));
+    const prefix = key.startsWith(`${REGISTRY_PREFIX}/`) ? REGISTRY_PREFIX : prefixOfObject(key);
+    if (prefix === undefined) return true;
+    const count = prefix === REGISTRY_PREFIX ? Infinity : (votes.get(prefix) ?? 0) + 1;
+    votes.set(prefix, count);
+    return count < VOTES_ENOUGH && votes.size < VOTES_ENOUGH;
+  });
+  return [...votes].sort((a, b) => b[1] - a[1])[0]![0];
+}
+
+/** Returns the shortest prefix below which the key names a built-in object. */
+function prefixOfObject(key: string): string | undefined {
+  if (!key.startsWith('/')) return undefined;
+  for (let end = key.indexOf('/', 1); end > 0; end = key.indexOf('/', end + 1))
+    if (parseRegistryKey(key, key.slice(0, end))?.kind !== undefined) return key.slice(0, end);
+  return undefined;
+}

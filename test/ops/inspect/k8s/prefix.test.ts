@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemorySource } from '../../../../src/bytes/disk/source.ts';
+import { Pacer } from '../../../../src/bytes/work/pacer.ts';
+import { findRegistryPrefix } from '../../../../src/ops/inspect/k8s/prefix.ts';
+import { BoltView } from '../../../../src/store/backend/bolt-view.ts';
+import { buildDatabase, put } from '../../../store/database-builder.ts';
+
+const CASES: ReadonlyArray<readonly [prefix: string, ...keys: string[]]> = [
+  ['/kubernetes.io', '/openshift.io/routes/a/b', '/kubernetes.io/pods/a/b'],
+  ['/tenants/a', '/other/pods/a/b', '/tenants/a/secrets/a/b', '/tenants/a/namespaces/a'],
+  ['/registry', '/other/pods/a/b', '/other/pods/a/c', '/registry/health'],
+  ['/registry', 'plain'],
+];
+
+for (const [prefix, ...keys] of CASES) {
+  test(`finds ${prefix} in ${keys.join(', ')}`, async () => {
+    const source = new MemorySource(buildDatabase({ records: keys.map((key, i) => put(i + 2, key)) }));
+    assert.equal(await findRegistryPrefix(new BoltView(source), new Pacer()), prefix);
+  });
+}
