@@ -27,6 +27,8 @@ export interface Advice {
   /** Absent if `recover` is the only step. */
   step?: AdvisedStep;
   recover?: RecoverAdvice;
+  /** Flags that each command needs to read the input, with a leading space. */
+  inputFlags?: string;
 }
 
 const PLAIN_STEPS = {
@@ -63,7 +65,14 @@ const ALTERNATIVES = {
 export type AdvicePart = string | { command: string };
 
 /** Returns the advice in words. With `hidesLosses`, the result names no key. */
-export function adviceParts({ step, recover }: Advice, { hidesLosses = false } = {}): AdvicePart[] {
+export function adviceParts(advice: Advice, { hidesLosses = false } = {}): AdvicePart[] {
+  const { inputFlags = '' } = advice;
+  return partsOf(advice, hidesLosses).map((part) =>
+    typeof part === 'string' ? part : { command: part.command + inputFlags },
+  );
+}
+
+function partsOf({ step, recover }: Advice, hidesLosses: boolean): AdvicePart[] {
   const parts = step ? stepParts(step) : [];
   if (!recover) return parts;
   const { reason, path, walDir, output, plan } = recover;

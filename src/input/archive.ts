@@ -2,6 +2,8 @@
 import { type Stats, statSync } from 'node:fs';
 import { dirname, relative, sep } from 'node:path';
 import { containerOf } from '../format/archive/container.ts';
+import type { Context } from './context.ts';
+import { type SourceOptions, streamSourceOf } from './sources.ts';
 
 export interface PackedPath {
   /** Path of the archive, or the label of a stream. */
@@ -10,8 +12,29 @@ export interface PackedPath {
   inner: string;
   /** Path of a separate WAL directory inside the archive. */
   walInner?: string | undefined;
+  /** Whether `path` is the URL of the stream. */
+  isRemote?: boolean;
+  /** Modification time of a remote file in milliseconds since 1970. */
+  modifiedMs?: number | undefined;
   /** Opens the stream that is read instead of a file. */
   openStream?: () => Promise<AsyncIterable<Uint8Array>>;
+}
+
+/** Returns the stream or the archive that must be unpacked to read an operand, if there is one. */
+export function packedPathOf(
+  operand: string,
+  options: SourceOptions & { sizeBytes?: number | undefined },
+  context: Context,
+): PackedPath | undefined {
+  const source = streamSourceOf(operand, options);
+  if (!source) return archiveOf(operand);
+  const { label = operand } = source;
+  return {
+    path: label,
+    inner: '',
+    isRemote: !source.label,
+    openStream: () => source.open(operand, context, options.sizeBytes),
+  };
 }
 
 /**

@@ -1,80 +1,305 @@
 /**
- * Expands a directory of backups to its files. Files are skipped by name and never by content, because an empty or
- * overwritten backup must be reported as damaged.
+ * Expands folders to the backups in them, for every command. Files are skipped by name and never by content, because
+ * an empty or overwritten backup must be reported as damaged.
  */
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
-import { entryAt, isDirectory, listNames } from '../bytes/disk/directory.ts';
+import { basename, dirname, join } from 'node:path';
+import { entryAt, listNames } from '../bytes/disk/directory.ts';
+import { plural } from '../bytes/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
-import { parseSegmentName } from '../format/wal/name.ts';
-import { isBackup, isMemberPart } from '../member/locate.ts';
-import { findMemberDir, recogniseWal } from '../member/paths.ts';
-import { isLevelFile } from './file-type.ts';
+import { MEMBER_DIRECTORY } from '../format/datadir.ts';
+import { isBackup } from '../member/locate.ts';
+import { recogniseWal } from '../member/paths.ts';
+import type { Context } from './context.ts';
+import { childOf, type FolderEntry } from './folder-entry.ts';
+import { type Folder, localEntryOf, readFolder } from './folder.ts';
+import { gardenerFilesOf } from './gardener/files.ts';
+import {
+  type BackupLayout,
+  isGardenerFolder,
+  layoutOfCompanion,
+  layoutOfFolder,
+  parseGardenerName,
+  reasonToSkip,
+} from './layouts.ts';
+import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
+import { isS3Url } from './s3/url.ts';
+
+export interface ListOptions {
+  /** Globs of the entries to skip. Each is matched with the name, and with the path below the operand. */
+  exclude?: readonly string[] | undefined;
+  /** Number of backups to keep from each folder, by modification time. Defaults to all. */
+  newest?: number | undefined;
+}
+
+export interface ListedBackup extends Pick<FolderEntry, 'sizeBytes' | 'modifiedMs'> {
+  path: string;
+  /** Set if `path` is a folder of gardener: the files that make up the backup. */
+  parts?: readonly FolderEntry[];
+  /** Whether this is an older full backup of gardener, which the backup of its folder includes. */
+  isSuperseded?: boolean;
+}
 
 export interface SkippedFile {
   path: string;
   reason: string;
+  /** Whether a layout or the operator says that it is not an input. Any other file was skipped on a guess. */
+  isKnown?: boolean;
 }
 
+/** An operand, expanded. */
 export interface BackupList {
-  /** Paths to verify, sorted by name. */
-  paths: string[];
+  path: string;
+  /** Whether the operand is a folder of backups. Otherwise it is the only item of `backups`. */
+  isFolder: boolean;
+  /** Sorted by path within each folder. */
+  backups: ListedBackup[];
   skipped: SkippedFile[];
+  /** The reason why S3 could not be listed. */
+  error?: ToolError;
 }
 
-const SKIPPED_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
-  [/\.(?:part|partial|tmp|temp)$/i, 'temporary file'],
-  [/^\./, 'hidden file'],
-  [/\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i, 'checksum or signature'],
-  [/\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i, 'not named like a backup'],
-];
+/** Enough for gardener's `v1/Backup-TIME`. It also ends a loop of links. */
+const DEPTH_MAX = 3;
+/** Allowed difference between the clocks of this host and of the host that wrote a backup. */
+export const CLOCK_SKEW_MS = 5 * 60_000;
+const LISTINGS_AT_ONCE = 8;
 
-/** Returns the reason why a file of this name beside backups is not one itself, if there is any. */
-export function reasonToSkip(name: string): string | undefined {
-  return SKIPPED_NAMES.find(([pattern]) => pattern.test(name))?.[1];
+/**
+ * Expands the operands. `FOLDER/*` in a shell means the same as the folder: among several operands, companions and
+ * excluded files are skipped, and the files of gardener become one backup.
+ */
+export async function listInputs(
+  operands: readonly string[],
+  options: ListOptions,
+  context: Context,
+): Promise<BackupList[]> {
+  const isExcluded = await loadMatcher(options.exclude);
+  const skipped: SkippedFile[] = [];
+  for (const path of operands.length > 1 ? operands : []) {
+    const name = basename(path);
+    const own = name === MEMBER_DIRECTORY ? (await locate(dirname(path), context)).folder?.layout : undefined;
+    const reason = knownReasonOf([name, path], own, isExcluded);
+    if (reason !== undefined) skipped.push({ path, reason, isKnown: true });
+  }
+  if (skipped.length === operands.length) skipped.length = 0;
+  const paths = operands.filter((path) => skipped.every((one) => one.path !== path));
+
+  const lists: BackupList[] = [];
+  for (const path of paths) {
+    const siblings = paths.filter(
+      (one) => dirname(one) === dirname(path) && parseGardenerName(basename(one)),
+    );
+    const kinds = new Set(siblings.map((one) => parseGardenerName(basename(one))!.isFull));
+    if (!siblings.includes(path) || kinds.size < 2) lists.push(await listBackups(path, options, context));
+    else if (path === siblings[0]) {
+      const backups = gardenerBackups(dirname(path), siblings.map(localEntryOf));
+      lists.push({ path: dirname(path), isFolder: true, backups, skipped: [] });
+    }
+  }
+  lists[0]?.skipped.push(...skipped);
+  return lists;
+}
+
+/** Returns why an entry is certainly not an input. `spellings` are its name, and then its paths. */
+function knownReasonOf(
+  spellings: readonly [name: string, ...paths: string[]],
+  own: BackupLayout | undefined,
+  isExcluded: Walk['isExcluded'],
+): string | undefined {
+  if (spellings.some((one) => isExcluded(one))) return 'excluded';
+  const [name] = spellings;
+  const writer = layoutOfCompanion(name, own)?.writer;
+  if (writer === undefined) return undefined;
+  return name === MEMBER_DIRECTORY
+    ? `the v2 backup of ${writer}, without v3 keys`
+    : `companion file of ${writer}`;
+}
+
+/** Expands one operand. It descends into the subfolders of a layout, and into no others. */
+export async function listBackups(path: string, options: ListOptions, context: Context): Promise<BackupList> {
+  try {
+    const { folder, object } = await locate(path, context);
+    if (!folder || folder.isMember) {
+      const backups = [{ path, sizeBytes: object?.sizeBytes, modifiedMs: object?.modifiedMs }];
+      return { path, isFolder: false, backups, skipped: [] };
+    }
+    const isExcluded = await loadMatcher(options.exclude);
+    const list: BackupList = { path, isFolder: true, backups: [], skipped: [] };
+    await addFolder(list, folder, [], { isExcluded, context });
+    return withNewest(list, options.newest ?? Infinity);
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
+    return { path, isFolder: path.endsWith('/'), backups: [], skipped: [], error };
+  }
+}
+
+async function loadMatcher(globs: readonly string[] = []): Promise<Walk['isExcluded']> {
+  if (globs.length === 0) return () => false;
+  const { default: picomatch } = await import('picomatch');
+  const patterns = globs.map((glob) => glob.replace(/\/$/, '')).filter((glob) => glob !== '');
+  return picomatch(patterns, { dot: true, nonegate: true });
+}
+
+interface Walk {
+  isExcluded: (path: string) => boolean;
+  context: Context;
 }
 
 /**
- * Lists a directory of backups, without its subdirectories. Returns undefined if `path` is a single input, such as a
- * file or a data directory, or if it cannot be listed. Verifying the path then reports the reason.
+ * `parents` are the names of the folders between the operand and the entries. Returns the files of gardener that
+ * belong to the backup of the parent folder.
  */
-export function listBackups(path: string): BackupList | undefined {
-  let names: string[];
-  try {
-    if (!isLocalDirectory(path) || isMemberPart(path)) return undefined;
-    names = listNames(path);
-    if (isOneInput(path, names)) return undefined;
-  } catch (error) {
-    if (error instanceof ToolError) return undefined;
-    throw error;
+async function addFolder(
+  list: BackupList,
+  folder: Folder,
+  parents: string[],
+  walk: Walk,
+): Promise<FolderEntry[]> {
+  const { layout } = folder;
+  const countBefore = list.backups.length;
+  const parts: FolderEntry[] = [];
+  const directories: FolderEntry[] = [];
+  for (const entry of folder.entries) {
+    const { name, sizeBytes, modifiedMs } = entry;
+    const path = childOf(folder.path, name);
+    const known = knownReasonOf([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
+    const reason = reasonToSkip(name);
+    if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
+    else if (entry.isDirectory) directories.push(entry);
+    else if (reason) list.skipped.push({ path, reason });
+    else if (parseGardenerName(name)) parts.push(entry);
+    else list.backups.push({ path, sizeBytes, modifiedMs });
   }
-  const list: BackupList = { paths: [], skipped: [] };
-  for (const name of names) {
-    const file = join(path, name);
-    const reason = isDirectory(file) ? 'directory' : reasonToSkip(name);
-    if (reason === undefined) list.paths.push(file);
-    else list.skipped.push({ path: file, reason });
+  const expected = layout?.folder?.backup;
+  const isLost = list.backups.length === countBefore && folder.entries.every(({ name }) => name !== expected);
+  if (expected !== undefined && isLost && !walk.isExcluded(expected))
+    list.backups.push({ path: childOf(folder.path, expected), modifiedMs: newestTimeOf(folder.entries) });
+
+  while (directories.length > 0) {
+    const batch = directories.splice(0, LISTINGS_AT_ONCE);
+    const paths = batch.map(({ name }) => childOf(folder.path, name));
+    const inner = await Promise.all(
+      paths.map(async (path) => (parents.length < DEPTH_MAX ? readSubfolder(path, walk.context) : undefined)),
+    );
+    for (const [i, { name, modifiedMs }] of batch.entries()) {
+      const [path, subfolder] = [paths[i]!, inner[i]];
+      if (subfolder?.layout) {
+        const below = await addFolder(list, subfolder, [...parents, name], walk);
+        for (const part of below) parts.push({ ...part, name: `${name}/${part.name}` });
+      }
+      // The folder of a backup is never skipped, even if it is unreadable or holds only a member.
+      else if (layoutOfFolder(name, [])) list.backups.push({ path, modifiedMs }, ...backupIn(subfolder));
+      else list.skipped.push({ path, reason: 'directory' });
+    }
   }
-  return list;
+  if (isGardenerFolder(parents.at(-1) ?? '')) return parts;
+  list.backups.push(...gardenerBackups(folder.path, parts));
+  return [];
 }
 
-/** Returns whether a listed file was deleted since, as a retention job does. A dangling link still exists. */
-export function isRemoved(path: string): boolean {
-  // A name that is not UTF-8 cannot be opened by its decoded form, although the file exists.
-  if (path.includes('\ufffd')) return false;
+/** Returns the backup that a layout has put into a copy of a data directory. */
+function backupIn(folder: Folder | undefined): ListedBackup[] {
+  const name = folder && layoutOfFolder(basename(folder.path), [])?.folder?.backup;
+  const entry = folder?.entries.find((one) => one.name === name);
+  return entry ? [{ ...entry, path: childOf(folder!.path, entry.name) }] : [];
+}
+
+/** Returns undefined for an unreadable directory, such as `lost+found`. */
+async function readSubfolder(path: string, context: Context): Promise<Folder | undefined> {
   try {
-    return entryAt(path) === undefined;
+    return await readFolder(path, context);
+  } catch (error) {
+    if (isS3Url(path) || !(error instanceof ToolError)) throw error;
+    return undefined;
+  }
+}
+
+function newestTimeOf(entries: readonly FolderEntry[]): number | undefined {
+  return entries.reduce<number | undefined>(
+    (newest, { modifiedMs }) => (modifiedMs === undefined ? newest : Math.max(newest ?? 0, modifiedMs)),
+    undefined,
+  );
+}
+
+/** Returns the older full backups, and then the folder, which stands for the newest one and the deltas. */
+function gardenerBackups(folder: string, parts: readonly FolderEntry[]): ListedBackup[] {
+  const { fulls, deltas } = gardenerFilesOf(folder, parts);
+  const single = ({ path, sizeBytes, modifiedMs }: ListedBackup): ListedBackup => ({
+    path,
+    sizeBytes,
+    modifiedMs,
+  });
+  if (deltas.length === 0) return fulls.map(single);
+  const sizeBytes = [...fulls.slice(-1), ...deltas].reduce((sum, file) => sum + (file.sizeBytes ?? 0), 0);
+  return [
+    ...fulls.slice(0, -1).map((full) => ({ ...single(full), isSuperseded: true })),
+    { path: folder, sizeBytes, modifiedMs: newestTimeOf(parts), parts },
+  ];
+}
+
+/** Orders backups from oldest to newest. An unknown time comes last and a time in the future first, so neither hides a failure. */
+function byTime(backups: readonly ListedBackup[]): ListedBackup[] {
+  const latestMs = Date.now() + CLOCK_SKEW_MS;
+  const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number =>
+    modifiedMs > latestMs ? modifiedMs - Number.MAX_SAFE_INTEGER : modifiedMs;
+  // A copy can give all files one time. The names of k3s hold it after the node, so they do not sort by it.
+  const secondsOf = ({ path }: ListedBackup): number => Number(/-(\d{10})(?:\.zip)?$/.exec(path)?.[1] ?? 0);
+  return backups.toSorted((a, b) => timeOf(a) - timeOf(b) || secondsOf(a) - secondsOf(b));
+}
+
+function withNewest(list: BackupList, count: number): BackupList {
+  const older = new Set(byTime(list.backups).slice(0, -count));
+  if (older.size === 0) return list;
+  const reason = `${plural(older.size, 'backup')} before the newest ${count}`;
+  return {
+    ...list,
+    backups: list.backups.filter((backup) => !older.has(backup)),
+    skipped: [...list.skipped, { path: list.path, reason, isKnown: true }],
+  };
+}
+
+/** Returns the backup that was modified last. Returns undefined if no local file looks like a backup. */
+export function newestBackupOf({ backups }: BackupList): ListedBackup | undefined {
+  const isLikely = ({ path, parts }: ListedBackup): boolean =>
+    parts !== undefined || isS3Url(path) || isBackup(path) || isArchive(path);
+  return backups.some(isLikely) ? byTime(backups).findLast(({ isSuperseded }) => !isSuperseded) : undefined;
+}
+
+function isArchive(path: string): boolean {
+  try {
+    return containerOf(path) !== undefined;
   } catch {
     return false;
   }
 }
 
-/** Returns whether a directory is a data directory, a member directory, a WAL or a LevelDB. */
-function isOneInput(path: string, names: readonly string[]): boolean {
-  if (names.some((name) => isLevelFile(name) || parseSegmentName(name))) return true;
-  return findMemberDir(path) !== undefined;
+/** Returns the error for a folder in which no backup is left to read. */
+export function noBackupError({ path, backups, skipped }: BackupList): ToolError {
+  const isEmpty = backups.length + skipped.length === 0;
+  const problem = isEmpty ? 'is an empty directory' : 'contains no backup and is not a data directory';
+  return new ToolError('io.not-found', `${path} ${problem}`, {
+    where: { file: path },
+    hint: 'pass the directory that contains the backups, or the one that contains member/',
+  });
+}
+
+/** Returns whether a listed file was deleted since, as a retention job does. A dangling link still exists. */
+export async function isRemoved(
+  { path, sizeBytes, parts }: ListedBackup,
+  context: Context,
+): Promise<boolean> {
+  if (sizeBytes === undefined || parts) return false;
+  try {
+    if (!isS3Url(path)) return entryAt(path) === undefined;
+    const { listPrefix, statObject } = await import('./s3/read.ts');
+    if (await statObject(path, context)) return false;
+    // A gateway in front of the server can answer 404 too.
+    return (await listPrefix(dirname(path), context)).every(({ name }) => name !== basename(path));
+  } catch {
+    return false;
+  }
 }
 
 /** Returns the backups in a directory that holds a WAL, but not the database of a member. */
@@ -87,21 +312,5 @@ export function backupsBesideWal(path: string): string[] {
   } catch (error) {
     if (error instanceof ToolError) return [];
     throw error;
-  }
-}
-
-/** Returns the number of backups in a directory and the one modified last. Returns undefined if there is none. */
-export function findNewestBackup(operand: string): { path: string; count: number } | undefined {
-  try {
-    const backups = (listBackups(operand)?.paths ?? []).map((path) => ({
-      path,
-      timeMs: statSync(path).mtimeMs,
-    }));
-    if (!backups.some(({ path }) => isBackup(path) || containerOf(path))) return undefined;
-    const newest = backups.sort((a, b) => a.timeMs - b.timeMs).at(-1);
-    return newest && { path: newest.path, count: backups.length };
-  } catch {
-    // The directory is unreadable, or it changed.
-    return undefined;
   }
 }

@@ -9,8 +9,8 @@ import {
   SNAP_DIRECTORY,
   WAL_DIRECTORY,
 } from '../format/datadir.ts';
-import { reasonToSkip } from './backup-list.ts';
 import { isDatabase, isLevelFile } from './file-type.ts';
+import { isBackupEntry, parseGardenerName, reasonToSkip } from './layouts.ts';
 
 type Meaning = 'database' | 'packed' | 'other';
 
@@ -90,7 +90,8 @@ export class Contents {
       directory !== undefined || isDatabase(head) ? 'database' : containerOfStart(head) && 'packed';
     // A backup that has lost its meta pages is known only by its name, or by an intact one in the archive.
     const mayBeBackup = reasonToSkip(basename(name)) === undefined;
-    this.#set(root, meaning || (mayBeBackup && name.endsWith('.db') ? 'database' : 'other'));
+    const isNamedAsBackup = mayBeBackup && (name.endsWith('.db') || isBackupEntry(name));
+    this.#set(root, meaning || (isNamedAsBackup ? 'database' : 'other'));
     if (root !== name) return;
     if (meaning === 'database') this.#backupFolders.add(dirname(name));
     const isBlank = head.every((byte) => byte === 0);
@@ -188,8 +189,9 @@ function dataDirAround(name: string): string | undefined {
   return found ? (found[1] ?? '.') : undefined;
 }
 
-/** Returns the data or WAL directory that contains a file. `.` is the archive's root. */
+/** Returns the data directory, WAL directory or folder of gardener that contains a file. `.` is the archive's root. */
 function directoryOf(name: string): string | undefined {
+  if (parseGardenerName(basename(name))) return dirname(name);
   if (kindOfPath(name) === 'foreign' && !isLevelFile(name)) return undefined;
   let directory = dirname(name);
   if (isLevelFile(name) && basename(directory) === 'db') directory = dirname(directory);

@@ -1,6 +1,7 @@
-/** The environment of an operation: logger, disk, cancellation and progress. All other inputs are passed as options. */
+/** The environment of an operation: logger, disk, keys, cancellation and progress. All else is passed as options. */
 import { type Disk, realDisk } from '../bytes/disk/disk.ts';
 import type { ProgressSink } from '../bytes/work/pacer.ts';
+import type { AgeIdentity } from '../format/archive/archive.ts';
 
 /** The subset of pino's logger interface that operations use. */
 export interface Log {
@@ -20,6 +21,10 @@ export interface Context {
   notice?: (line: string) => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
+  /** Secret keys of age, `AGE-SECRET-KEY-…`, for encrypted inputs. */
+  identities?: readonly AgeIdentity[] | undefined;
+  /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
+  networkTimeoutMs?: number | undefined;
   /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */
   unpacked?: Map<string, Promise<Disposable>>;
 }

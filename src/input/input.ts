@@ -1,28 +1,38 @@
 /**
- * Opens the input of a command once. An archive or a stream is unpacked, and a LevelDB is copied to a bbolt file. Both
- * go into a temporary directory that the returned `OpenedInput` owns.
- * For a plain file, only the first bytes are read.
+ * Opens the input of a command once. An archive or a stream is unpacked, objects in S3 are downloaded, the deltas of
+ * gardener are applied, and a LevelDB is copied to a bbolt file. All of these go into a temporary directory that the
+ * returned `OpenedInput` owns. For a plain file, only the first bytes are read.
  *
  * Lower layers work with the real paths in the temporary directory. Their results, errors, findings and log lines pass
  * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
  */
-import { isAbsolute, join, relative, sep } from 'node:path';
+import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import { isDirectory, isFile, isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
 import { type InputKind, type InputPaths, recognise, recogniseWal, type WalPaths } from '../member/paths.ts';
-import { archiveOf } from './archive.ts';
+import { archiveOf, type PackedPath, packedPathOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
+import { childOf, type FolderEntry } from './folder-entry.ts';
+import type { Folder } from './folder.ts';
+import { gardenerPartsOf } from './gardener/files.ts';
+import type { MergeOptions } from './gardener/merge.ts';
+import { isGardenerFolder, isNamedAsText, parseGardenerName } from './layouts.ts';
 import type { LevelCheck } from './level.ts';
+import { locate, type Location } from './location.ts';
 import type { Manifest } from './manifest.ts';
-import type { Scratch } from './scratch.ts';
+import { isS3Url } from './s3/url.ts';
+import type { Scratch, ScratchOrigin } from './scratch.ts';
 import { type SourceOptions, streamSourceOf } from './sources.ts';
 
-export interface InputOptions extends SourceOptions {
+export interface InputOptions extends SourceOptions, MergeOptions {
+  /** Whether the caller changes the input. A folder of backups is then not read as the backup in it. */
+  isInPlace?: boolean;
   /** Limits on archives that replace the defaults. */
   limits?: Partial<ArchiveLimits> | undefined;
   /** WAL directory, if it is outside the member directory. */
@@ -40,7 +50,7 @@ export interface InputOptions extends SourceOptions {
 const STREAM_NAME = 'FILE';
 
 /**
- * Opens a file, archive, directory or stream; the caller disposes of it. Throws if it cannot be unpacked or copied.
+ * Opens a file, archive, directory, stream or URL; the caller disposes of it. Throws if it cannot be unpacked or copied.
  * Parts of a bundle that do not match its manifest are listed in `damage`. The caller must report them, or call
  * `assertSound`.
  */
@@ -60,30 +70,116 @@ export async function openInput(
 }
 
 async function openOperand(operand: string, options: InputOptions, context: Context): Promise<OpenedInput> {
-  const source = streamSourceOf(operand, options);
-  const archive = source
-    ? { path: source.label, inner: '', openStream: () => source.open(operand, context) }
-    : archiveOf(operand);
-  const walArchive = options.walDir === undefined ? undefined : archiveOf(options.walDir);
-  if (walArchive && walArchive.path !== archive?.path) {
-    throw new UsageError('usage.arguments', `${options.walDir} is in another archive than the database`, {
-      hint: 'unpack that archive, and pass the WAL directory',
-    });
+  const shared = context.unpacked as Map<string, Promise<Scratch>> | undefined;
+  const known = await shared?.get(operand);
+  if (known) return borrowed(known, options);
+  const { folder, object } = options.isCommand ? {} : await locate(operand, context);
+  const only = folder && !options.isInPlace ? onlyBackupOf(folder) : undefined;
+  if (only !== undefined) {
+    context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`);
+    return await openOperand(only, options, context);
   }
-  if (!archive && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
+  const origin = folder
+    ? await originOfFolder(folder, options, context)
+    : originOfFile(operand, object, options, context);
+  const walInner = walInnerOf(options, origin?.archive);
+  if (!origin && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
-  const name = displayNameOf(operand, options);
-  const fill = async (): Promise<Scratch> => {
-    const scratch = new (await import('./scratch.ts')).Scratch(name, context);
-    await scratch.fill(archive && { ...archive, walInner: walArchive?.inner || undefined }, options.limits);
+
+  const prepare = async (): Promise<Scratch> => {
+    const scratch = new (await import('./scratch.ts')).Scratch(displayNameOf(operand, options), context);
+    await scratch.prepare(
+      { ...origin, archive: origin?.archive && { ...origin.archive, walInner } },
+      options,
+    );
     return scratch;
   };
-  const shared = archive && (context.unpacked as Map<string, Promise<Scratch>> | undefined);
-  if (shared && !shared.has(operand)) shared.set(operand, fill());
-  const scratch = await (shared?.get(operand) ?? fill());
-  const input = new OpenedInput(name, options, scratch.context, scratch);
-  if (shared) Object.assign(input, { [Symbol.dispose]() {} });
-  return input;
+  const preparing = prepare();
+  if (shared && origin) shared.set(operand, preparing);
+  const scratch = await preparing;
+  return shared && origin
+    ? borrowed(scratch, options)
+    : new OpenedInput(scratch.name, options, scratch.context, scratch);
+}
+
+/** Returns undefined for a plain local file. */
+function originOfFile(
+  operand: string,
+  object: Location['object'],
+  options: InputOptions,
+  context: Context,
+): ScratchOrigin | undefined {
+  assertNotDelta(operand, options);
+  const archive = packedPathOf(object?.url ?? operand, { ...options, sizeBytes: object?.sizeBytes }, context);
+  return (
+    archive && {
+      archive: { ...archive, ...(object && { inner: object.inner, modifiedMs: object.modifiedMs }) },
+    }
+  );
+}
+
+/** Returns undefined for a local directory that is read as it is. */
+async function originOfFolder(
+  folder: Folder,
+  options: InputOptions,
+  context: Context,
+): Promise<ScratchOrigin | undefined> {
+  const parts = options.isInPlace ? undefined : (options.parts ?? (await findParts(folder, context)));
+  if (!parts && !isS3Url(folder.path)) return undefined;
+  if (!parts && !folder.isMember) throw severalBackups(folder.path);
+  // A caller that passes the parts has listed the folder, and reports the other entries itself.
+  for (const { name } of parts && !options.parts ? folder.entries : [])
+    if (!parts!.some((part) => part.name.split('/')[0] === name) && !isNamedAsText(name))
+      context.notice?.(
+        `${childOf(folder.path, name)} is not read: it is not a full backup or a delta of gardener`,
+      );
+  return { folder, parts };
+}
+
+/** Returns an input whose files belong to the context. */
+function borrowed(scratch: Scratch, options: InputOptions): OpenedInput {
+  const input = new OpenedInput(scratch.name, options, scratch.context, scratch);
+  return Object.assign(input, { [Symbol.dispose]() {} });
+}
+
+/** Returns the backup in a folder that its layout makes for one backup. */
+function onlyBackupOf({ path, layout, entries }: Folder): string | undefined {
+  const entry = entries.find(({ name }) => name === layout?.folder?.backup);
+  return entry && childOf(path, entry.name);
+}
+
+/** Returns the files of gardener in a folder, or in its subfolders. */
+async function findParts(folder: Folder, context: Context): Promise<readonly FolderEntry[] | undefined> {
+  if (!folder.entries.some(({ name }) => isGardenerFolder(name))) return gardenerPartsOf(folder);
+  const { backups, error } = await (await import('./backup-list.ts')).listBackups(folder.path, {}, context);
+  if (error) throw error;
+  return backups.find(({ path }) => path === folder.path)?.parts ?? gardenerPartsOf(folder);
+}
+
+function assertNotDelta(operand: string, { isCommand }: InputOptions): void {
+  if (isCommand || parseGardenerName(basename(operand))?.isFull !== false) return;
+  throw new ToolError('kind.unknown', `${operand} is a delta of gardener, which needs its full backup`, {
+    where: { file: operand },
+    hint: `pass the folder: ${pathArgument(dirname(operand))}`,
+    affects: 'path',
+  });
+}
+
+function severalBackups(url: string): ToolError {
+  return new ToolError('kind.unknown', `${url} is a folder, but not a data directory`, {
+    where: { file: url },
+    hint: `name one backup; etcdkit verify ${pathArgument(url)} --summary lists them`,
+    affects: 'path',
+  });
+}
+
+/** Returns the path of the separate WAL directory, if it is in the archive of the database. */
+function walInnerOf({ walDir }: InputOptions, archive: PackedPath | undefined): string | undefined {
+  const walArchive = walDir === undefined ? undefined : archiveOf(walDir);
+  if (!walArchive || walArchive.path === archive?.path) return walArchive?.inner || undefined;
+  throw new UsageError('usage.arguments', `${walDir} is in another archive than the database`, {
+    hint: 'unpack that archive, and pass the WAL directory',
+  });
 }
 
 function assertWalDirApplies(input: OpenedInput, { walDir, appliesWalToFile }: InputOptions): void {
@@ -120,7 +216,7 @@ export function sharingInputs(context: Context): Context & AsyncDisposable {
 
 /** Returns the name by which a suggested command refers to the input. */
 export function displayNameOf(operand: string, options: SourceOptions): string {
-  return streamSourceOf(operand, options) ? STREAM_NAME : operand;
+  return streamSourceOf(operand, options)?.label ? STREAM_NAME : operand;
 }
 
 export class OpenedInput implements Disposable {
@@ -136,6 +232,10 @@ export class OpenedInput implements Disposable {
   readonly archivePath: string | undefined;
   /** The manifest, if the input is a bundle. */
   readonly manifest: Manifest | undefined;
+  /** Whether the input already ends at the time in `until`, so that the caller must not look for that time. */
+  readonly isAtTime: boolean;
+  /** Whether the input is a backup that was built from the deltas of gardener. */
+  readonly isMerged: boolean;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
   readonly walDir: string | undefined;
   /** The bbolt file that is read instead of a LevelDB. */
@@ -158,6 +258,8 @@ export class OpenedInput implements Disposable {
     this.isUnpacked = path !== name;
     this.archivePath = scratch?.archivePath;
     this.manifest = scratch?.manifest;
+    this.isMerged = scratch?.isMerged ?? false;
+    this.isAtTime = scratch?.isAtTime ?? false;
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;

@@ -25,7 +25,7 @@ export function linkLooseFiles(paths: readonly string[]): LinkedMember {
   const places = new Map<string, string>();
   for (const path of paths) {
     const stream = streamSourceOf(path);
-    if (stream) throw new UsageError('usage.arguments', `${stream.label} must be bundled by itself`);
+    if (stream) throw new UsageError('usage.arguments', `${stream.label ?? path} must be bundled by itself`);
     if (archiveOf(path)?.inner)
       throw new UsageError('usage.arguments', `${path} is in an archive, which must be bundled by itself`);
     const place = placeOf(path);

@@ -17,6 +17,7 @@ import { parseReceivedName, parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import { isBackup } from '../member/locate.ts';
+import { assertNotV2Backup } from '../member/v2-backup.ts';
 import { HEAD_SIZE, isDatabase, isSegment } from './file-type.ts';
 import type { OpenedInput } from './input.ts';
 
@@ -52,6 +53,7 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   const { walDir, memberDir, database } = input.walFiles;
   const segments = isThere(walDir) ? listSegments(walDir).segments : [];
   if (memberDir === undefined) return { databases: [], segments, walDir, snapDir: undefined };
+  if (database !== undefined) assertNotV2Backup(database, input.name);
   const snapDir = join(memberDir, SNAP_DIRECTORY);
   const received = listNames(snapDir)
     .map((name) => join(snapDir, name))

@@ -1,7 +1,7 @@
 /** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
-import { join } from 'node:path';
 import { pathArgument } from '../bytes/text/shell.ts';
 import type { Context } from './context.ts';
+import { childOf } from './folder-entry.ts';
 
 export class DisplayNames {
   readonly #names = new Map<string, string>();
@@ -63,8 +63,8 @@ export class DisplayNames {
     for (const [path, name] of this.#names) {
       const quoted = pathArgument(path);
       if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
-      // `join` normalizes the name, as it does for the files of a plain directory.
-      const directory = join(name, 'x').slice(0, -1);
+      // `childOf` normalizes the name, as it does for the files of a plain directory.
+      const directory = childOf(name, 'x').slice(0, -1);
       if (quoted === path) {
         text = text.replaceAll(`${path}/`, () => directory).replaceAll(path, () => name);
         continue;

@@ -44,7 +44,7 @@ export function statInput(operand: string): Stats | undefined {
 /** Returns the absolute path of a directory, or of the directory around a file. A stream keeps its operand. */
 export function locationOf(operand: string): string {
   const path = localPathOf(operand);
-  if (path === undefined) return operand;
+  if (path === undefined) return operand.replace(/\/$/, '');
   return resolve(isFile(path) ? dirname(path) : path);
 }
 
@@ -55,7 +55,8 @@ export function locationOf(operand: string): string {
 export function inPlacePathOf(operand: string, doing: string): string {
   const stream = streamSourceOf(operand);
   if (!stream && !archiveOf(operand)) return operand;
-  const what = stream ? `${stream.label} is a stream` : `${operand} is an archive`;
+  const other = `${operand} is ${stream ? 'not on this host' : 'an archive'}`;
+  const what = stream?.label ? `${stream.label} is a stream` : other;
   throw new RefusedError('kind.packed', `${what}, and ${doing} changes files in place`, {
     where: { file: operand },
     hint: stream ? 'write it to a file first' : 'unpack it first',

@@ -1,8 +1,9 @@
 /**
  * The sources of an input. An operand is a local path unless a row of `STREAM_SOURCES` claims it. A stream is read
- * once, into a temporary directory, with the limits on archives. A new source, such as a URL, is one more row.
+ * once, into a temporary directory, with the limits on archives. A new source is one more row.
  */
 import type { Context } from './context.ts';
+import { isS3Url } from './s3/url.ts';
 
 export interface SourceOptions {
   /** Whether the operand is a shell command whose output is the input. */
@@ -10,11 +11,11 @@ export interface SourceOptions {
 }
 
 export interface StreamSource {
-  /** Name of the stream in messages. */
-  label: string;
+  /** Name of the stream in messages. It is absent if the operand is a name, by which it can be read again. */
+  label?: string;
   matches(operand: string, options: SourceOptions): boolean;
-  /** Returns the bytes of the input. Ending the iteration releases the source. */
-  open(operand: string, context: Context): Promise<AsyncIterable<Uint8Array>>;
+  /** Returns the bytes of the input. `sizeBytes` is its listed size. Ending the iteration releases the source. */
+  open(operand: string, context: Context, sizeBytes?: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** The first matching row applies. Each row loads its code on demand. */
@@ -29,6 +30,11 @@ const STREAM_SOURCES: readonly StreamSource[] = [
     label: 'standard input',
     matches: (operand) => operand === '-',
     open: async (_operand, { signal }) => (await import('../bytes/disk/chunks.ts')).stdinChunks({ signal }),
+  },
+  {
+    matches: isS3Url,
+    open: async (url, context, sizeBytes) =>
+      (await import('./s3/read.ts')).readObject(url, context, sizeBytes),
   },
 ];
 

@@ -27,6 +27,7 @@ import { Contents } from './contents.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
 import { HEAD_SIZE, isDatabase } from './file-type.ts';
+import { childOf } from './folder-entry.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { checkBundle } from './manifest-check.ts';
 import { type Manifest, MANIFEST_NAME } from './manifest.ts';
@@ -86,7 +87,7 @@ async function unpackSelection(
   context: Context,
 ): Promise<UnpackedFiles> {
   const { path, inner, directory, limits, usage, openStream } = packed;
-  const writtenAt = openStream ? new Date() : statSync(path).mtime;
+  const writtenAt = openStream ? new Date(packed.modifiedMs ?? Date.now()) : statSync(path).mtime;
   const writer = new PartWriter(directory, { contents, writtenAt }, context);
   const damage: Finding[] = [];
   const directories = new Set<string>();
@@ -97,17 +98,19 @@ async function unpackSelection(
     if (!failures.has(error)) damage.push(findingOf(error));
     failures.add(error);
   };
-  const { disk, signal, progress } = context;
+  const { disk, signal, progress, identities } = context;
   const parts = readParts(path, {
     report: (finding) => damage.push(finding),
     isWanted: (name) => contents.isWanted(name),
     onDirectory: (name) => void directories.add(name),
     input: await openStream?.(),
+    hasName: packed.isRemote,
+    identities,
     limits,
     usage,
     disk,
     signal,
-    progress: progress?.(`unpacking ${path}`),
+    progress: openStream ? undefined : progress?.(`unpacking ${path}`),
   });
   try {
     for await (const part of parts) {
@@ -125,7 +128,7 @@ async function unpackSelection(
     keep(error);
   }
   for (const name of contents.otherArchives)
-    if (await mayHoldDatabase(join(directory, name), { limits, usage, disk, signal }))
+    if (await mayHoldDatabase(join(directory, name), { limits, usage, disk, signal, identities }))
       contents.addDatabase(name);
   const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
   const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
@@ -150,7 +153,7 @@ async function unpackSelection(
   if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
   return {
     place,
-    address: join(packed.address, name),
+    address: childOf(packed.address, name),
     rest,
     sizeBytes: writer.sizeBytes,
     damage,
@@ -239,7 +242,7 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
   const where = { file: path };
   if (choices.length > 1) {
     const selectors = choices.flatMap((choice) => contents.selectorOf(choice) ?? []);
-    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(join(address, name)));
+    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(childOf(address, name)));
     const rest = selectors.length - names.length;
     const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';
     throw new UsageError(

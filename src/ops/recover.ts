@@ -6,12 +6,27 @@ import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
-import { type BackupList, backupsBesideWal, listBackups } from '../input/backup-list.ts';
+import {
+  affectedBy,
+  CorruptError,
+  RefusedError,
+  ToolError,
+  UnsupportedError,
+  UsageError,
+} from '../errors.ts';
+import {
+  type BackupList,
+  backupsBesideWal,
+  listInputs,
+  type ListOptions,
+  noBackupError,
+} from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
-import type { OpenedInput } from '../input/input.ts';
+import type { InputOptions, OpenedInput } from '../input/input.ts';
+import { isNamedAsText } from '../input/layouts.ts';
 import { mayHoldData, listMemberFiles } from '../input/member-files.ts';
+import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
@@ -24,7 +39,7 @@ import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
-export interface RecoverOptions extends RecoveryOptions {
+export interface RecoverOptions extends RecoveryOptions, ListOptions {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
   output?: string | undefined;
   /** Path of a new file that lists every loss and every affected key, one JSON object per line. */
@@ -56,10 +71,11 @@ export async function recover(
     );
   using inputs = disposableList<OpenedInput>();
   const unreadable = new Map<string, ToolError>();
-  const lists = paths.map(backupsIn);
-  for (const path of new Set(lists.flatMap((list) => list.paths))) {
+  const lists = (await listInputs(paths, options, context)).map(withInputs);
+  const listed = new Map(lists.flatMap((list) => list.backups).map((backup) => [backup.path, backup]));
+  for (const { path, parts } of listed.values()) {
     try {
-      inputs.push(await openWithFiles(path, options, context));
+      inputs.push(await openWithFiles(path, { ...options, parts }, context));
     } catch (error) {
       const isListed =
         error instanceof ToolError &&
@@ -70,10 +86,13 @@ export async function recover(
     }
   }
   if (inputs.length === 0) throw [...unreadable.values()][0]!;
+  assertMergedIsAlone(inputs, options);
   const unlisted = lists
     .flatMap((list) => list.skipped)
-    .filter(({ path }) => !paths.some((one) => resolve(one) === resolve(path)));
-  const withData = unlisted.filter(({ path }) => mayHoldData(path));
+    .filter(({ path, isKnown }) => isKnown || !paths.some((one) => resolve(one) === resolve(path)));
+  const withData = unlisted.filter(
+    ({ path, isKnown }) => !isKnown && (isS3Url(path) ? !isNamedAsText(basename(path)) : mayHoldData(path)),
+  );
   const skipped = unlisted
     .filter((one) => !withData.includes(one))
     .map(({ path, reason }) => `${path} is skipped: ${reason}`);
@@ -88,13 +107,31 @@ export async function recover(
   );
 }
 
+/** Deltas have no raft index, so the audit cannot place their result among other inputs or on a WAL. */
+function assertMergedIsAlone(inputs: readonly OpenedInput[], { walDir }: RecoverOptions): void {
+  const merged = inputs.find(({ isMerged }) => isMerged);
+  const other = inputs.find((input) => input !== merged)?.name ?? walDir;
+  if (!merged || other === undefined) return;
+  throw new RefusedError(
+    'delta.alone',
+    `the deltas of gardener in ${merged.name} cannot be combined with ${other}`,
+    {
+      hint: 'recover each on its own, and compare the results with etcdkit diff; or pass only a file Full-* with the others',
+    },
+  );
+}
+
 /** Throws if the input does not exist, or is a directory without a file of etcd. */
 async function openWithFiles(
   path: string,
-  { walDir }: RecoverOptions,
+  { walDir, until, parts }: RecoverOptions & Pick<InputOptions, 'parts'>,
   context: Context,
 ): Promise<OpenedInput> {
-  const input = await openDamagedInput(path, { walDir, appliesWalToFile: true }, context);
+  const input = await openDamagedInput(
+    path,
+    { walDir, appliesWalToFile: true, until, parts, compacts: true },
+    context,
+  );
   try {
     listMemberFiles(input);
     return input;
@@ -104,10 +141,17 @@ async function openWithFiles(
   }
 }
 
-/** Returns the files in a folder of backups. Any other path is an input itself. */
-function backupsIn(path: string): BackupList {
-  const list = listBackups(path);
-  return list && list.paths.length > 0 ? list : { paths: [path, ...backupsBesideWal(path)], skipped: [] };
+/** Returns the list with the inputs to open. Throws if it could not be made. */
+function withInputs(list: BackupList): BackupList {
+  const { path, isFolder, backups, skipped, error } = list;
+  if (error) throw error;
+  if (isFolder && backups.length > 0) return { ...list, backups: backups.filter((one) => !one.isSuperseded) };
+  if (isFolder && skipped.some(({ isKnown }) => isKnown)) throw noBackupError(list);
+  return {
+    ...list,
+    backups: [path, ...backupsBesideWal(path)].map((one) => ({ path: one })),
+    skipped: isFolder ? [] : skipped,
+  };
 }
 
 /** Returns whether the content of an input is the problem, and not its path or the machine. */
@@ -166,7 +210,13 @@ export async function openRecovery(
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
   const recoveryInputs = await RecoveryInputs.read(inputs, pacer);
   try {
-    const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, { unreadable, pacer, disk });
+    const point = inputs.every(({ isAtTime }) => isAtTime) ? undefined : options.until;
+    const { plan, audit } = await planAndAudit(
+      recoveryInputs,
+      inputs,
+      { ...options, until: point },
+      { unreadable, pacer, disk },
+    );
     const { base, replay, revision, until, sources } = plan;
     const losses = [...plan.losses, ...audit.losses].sort(byLossKind);
     const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;

@@ -2,20 +2,29 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { findNewestBackup, listBackups } from '../../src/input/backup-list.ts';
+import {
+  type BackupList,
+  listBackups,
+  type ListOptions,
+  newestBackupOf,
+} from '../../src/input/backup-list.ts';
+import { plainContext } from '../../src/input/context.ts';
 import { plantMember } from '../check/directories.ts';
 import { fixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 
-test('skips files by name, and keeps every other file whatever it contains', (t) => {
+const listOf = (path: string, options: ListOptions = {}): Promise<BackupList> =>
+  listBackups(path, options, plainContext());
+
+test('skips files by name, and keeps every other file whatever it contains', async (t) => {
   const folder = scratch(t);
   const kept = ['a.db', 'b.db.gz', 'c.snap', 'etcd-snapshot-node-1700000000', 'part.zip'];
   const skipped = ['.a.db.etcdkit-1-0123abcd', 'SHA256SUMS', 'a.db.part', 'a.db.sha256', 'etcdkit.prom'];
   for (const name of [...kept, ...skipped]) writeFileSync(join(folder, name), '');
   mkdirSync(join(folder, 'lost+found'));
-  const list = listBackups(folder)!;
+  const list = await listOf(folder);
   assert.deepEqual(
-    list.paths.map((path) => basename(path)),
+    list.backups.map(({ path }) => basename(path)),
     kept,
   );
   assert.deepEqual(
@@ -24,24 +33,24 @@ test('skips files by name, and keeps every other file whatever it contains', (t)
   );
 });
 
-test('does not expand a file, a missing path, or a directory of a member', (t) => {
+test('does not expand a file, a missing path, or a directory of a member', async (t) => {
   const dataDir = scratch(t);
   const member = plantMember(dataDir);
   const parts = [dataDir, member, join(member, 'wal'), join(member, 'snap')];
   for (const path of [fixture('snap/snap-3.6.db'), join(dataDir, 'absent'), ...parts])
-    assert.equal(listBackups(path), undefined, path);
+    assert.equal((await listOf(path)).isFolder, false, path);
 });
 
-test('does not expand a LevelDB that has lost its CURRENT file', (t) => {
+test('does not expand a LevelDB that has lost its CURRENT file', async (t) => {
   const folder = scratch(t);
   writeFileSync(join(folder, '000005.ldb'), '');
-  assert.equal(listBackups(folder), undefined);
+  assert.equal((await listOf(folder)).isFolder, false);
 });
 
-test('finds the newest backup among all files that verify checks', (t) => {
+test('finds the newest backup among all files that verify checks', async (t) => {
   const folder = scratch(t);
   copyFileSync(fixture('snap/snap-3.6.db'), join(folder, 'old.db'));
   utimesSync(join(folder, 'old.db'), 1, 1);
   copyFileSync(fixture('datadir/datadir-3.6.tar.gz'), join(folder, 'new.tar.gz'));
-  assert.deepEqual(findNewestBackup(folder), { path: join(folder, 'new.tar.gz'), count: 2 });
+  assert.equal(newestBackupOf(await listOf(folder))?.path, join(folder, 'new.tar.gz'));
 });

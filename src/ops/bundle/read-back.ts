@@ -1,7 +1,7 @@
 /** Verifies a new archive by reading it back with the ordinary archive reader. */
 import { createHash } from 'node:crypto';
 import { CorruptError } from '../../errors.ts';
-import { readParts } from '../../format/archive/reader.ts';
+import { readParts, type ReadPartsOptions } from '../../format/archive/reader.ts';
 
 export interface ExpectedPart {
   name: string;
@@ -12,11 +12,12 @@ export interface ExpectedPart {
 /** The limits for untrusted archives do not apply to one that was just written. */
 const LIMITS = { sizeBytesMax: Infinity, ratioMax: Infinity, entriesMax: Infinity };
 
-/** Throws `CorruptError` unless the file at `path` holds these parts, in this order and nothing else. */
+/** Throws `CorruptError` unless the file at `path`, or the stream, holds these parts, in this order and nothing else. */
 export async function assertReadsBack(
   path: string,
   expected: readonly ExpectedPart[],
   signal: AbortSignal | undefined,
+  stream: Pick<ReadPartsOptions, 'input' | 'identities'> = {},
 ): Promise<void> {
   const fail = (message: string): never => {
     throw new CorruptError('backup.digest', `the archive does not read back as it was written: ${message}`, {
@@ -26,7 +27,7 @@ export async function assertReadsBack(
   };
   const report = ({ message }: { message: string }): void => fail(message);
   let count = 0;
-  for await (const part of readParts(path, { report, limits: LIMITS, signal })) {
+  for await (const part of readParts(path, { ...stream, report, limits: LIMITS, signal })) {
     const digest = createHash('sha256');
     for await (const chunk of part.chunks) digest.update(chunk);
     const wanted = expected[count++];

@@ -1,8 +1,9 @@
 /** The preview of `kv restore`: chooses an action for each key from the state of the cluster alone. */
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import type { Client } from '../../client/client.ts';
 import { isEtcdError } from '../../client/kv.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
+import { knownPrefixOf } from '../../format/kube/registry.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
 import { batchesOf, type KeySource, readBatch, type SourceKey } from './restore-source.ts';
 
@@ -48,7 +49,6 @@ export interface Plan {
 }
 
 const EXAMPLES_MAX = 10;
-const REGISTRY = Buffer.from('/registry/');
 const REVIEW_AGAIN = 'review a new preview: replace --preview-rev with --dry-run';
 
 export const isWrite = (action: KeyAction): boolean => action === 'create' || action === 'overwrite';
@@ -89,7 +89,7 @@ export async function makePlan(
       if (!isWrite(action)) continue;
       plan.sizeBytes += item.value.length;
       if (item.lease !== 0n) preview.leasedCount++;
-      if (compareBytes(item.key.subarray(0, REGISTRY.length), REGISTRY) === 0) preview.kubernetesCount++;
+      if (knownPrefixOf(latin1(item.key)) !== undefined) preview.kubernetesCount++;
     }
   }
   if (plan.actions.length > 0) return plan;

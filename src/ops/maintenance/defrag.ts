@@ -62,8 +62,9 @@ export async function defragment(
   context: Context,
 ): Promise<DefragReport> {
   const operand = 'dataDir' in target ? target.dataDir : target.file;
-  const path = 'output' in target || options.isDryRun ? operand : inPlacePathOf(operand, 'defrag');
-  using input = await openInput(path, { skipsLevelCopy: true }, context);
+  const isInPlace = !('output' in target);
+  const path = !isInPlace || options.isDryRun ? operand : inPlacePathOf(operand, 'defrag');
+  using input = await openInput(path, { skipsLevelCopy: true, isInPlace }, context);
   input.assertSound();
   return await input.withDisplayPaths(defragmentOpened(input, target, options));
 }

@@ -77,7 +77,11 @@ export interface MigrateReport {
 export async function migrate(options: MigrateOptions, context: Context): Promise<MigrateReport> {
   const { dataDir, isDryRun = false } = options;
   const path = isDryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
-  using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
+  using input = await openInput(
+    path,
+    { walDir: options.walDir, skipsLevelCopy: true, isInPlace: true },
+    context,
+  );
   input.assertSound();
   return await input.withDisplayPaths(migrateOpened(input, options));
 }

@@ -1,10 +1,9 @@
 /** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
-import type { Stats } from 'node:fs';
 import { adviceText } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
-import type { SkippedFile } from '../../input/backup-list.ts';
+import { CLOCK_SKEW_MS, type ListedBackup, type SkippedFile } from '../../input/backup-list.ts';
 import { statInput } from '../../input/operand.ts';
 
 /**
@@ -14,9 +13,6 @@ import { statInput } from '../../input/operand.ts';
 export const BACKUP_STATES = ['damaged', 'missing', 'unchecked', 'foreign', 'good'] as const;
 export type BackupState = (typeof BACKUP_STATES)[number];
 
-/** Allowed difference between the clocks of this host and of the host that wrote a backup. */
-const CLOCK_SKEW_MS = 5 * 60_000;
-
 export interface CheckedBackup {
   path: string;
   state: BackupState;
@@ -25,7 +21,7 @@ export interface CheckedBackup {
   /** Modification time in milliseconds since 1970. */
   modifiedMs: number | undefined;
   sizeBytes: number | undefined;
-  /** Device and inode, which links to one file share. */
+  /** Device and inode, which links to one file share, or else the path. */
   identity: string | undefined;
   /** Revision of a good backup. Undefined if the layer `content` was not checked. */
   revision: number | undefined;
@@ -55,10 +51,14 @@ export interface BackupSummary {
 }
 
 /** Reduces a report to the facts that a summary needs, and adds the time and size of the file. */
-export function checkedBackup(report: VerifyReport): CheckedBackup {
+export function checkedBackup(report: VerifyReport, listed?: ListedBackup): CheckedBackup {
   const { path, kind, verdict, facts, findings, cluster } = report;
-  const stat = statInput(path);
-  const state = stateOf(report, stat);
+  // A local file may have been replaced since it was listed.
+  const stat = listed?.parts ? undefined : statInput(path);
+  const { modifiedMs, sizeBytes } = stat
+    ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
+    : (listed ?? {});
+  const state = stateOf(report, sizeBytes !== undefined);
   const finding = findings.find(countsAsDamage);
   const problem = finding
     ? { code: finding.code, message: finding.message }
@@ -72,19 +72,19 @@ export function checkedBackup(report: VerifyReport): CheckedBackup {
     state,
     kind,
     verdict,
-    modifiedMs: stat && Math.floor(stat.mtimeMs),
-    sizeBytes: stat?.size,
-    identity: stat && `${stat.dev} ${stat.ino}`,
+    modifiedMs,
+    sizeBytes,
+    identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
     problem: state === 'good' ? undefined : problem,
   };
 }
 
-function stateOf(report: VerifyReport, stat: Stats | undefined): BackupState {
+function stateOf(report: VerifyReport, exists: boolean): BackupState {
   const outcome = worstOutcome([report]);
   if (outcome === 'damage') return 'damaged';
   if (outcome === 'good') return report.cluster?.isSame === false ? 'foreign' : 'good';
-  return !stat && report.findings[0]?.code === 'io.not-found' ? 'missing' : 'unchecked';
+  return !exists && report.findings[0]?.code === 'io.not-found' ? 'missing' : 'unchecked';
 }
 
 interface SummaryOptions {

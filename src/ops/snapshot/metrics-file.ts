@@ -1,7 +1,7 @@
 /** Writes the file that the node exporter's textfile collector reads. */
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { UsageError } from '../../errors.ts';
-import { listBackups } from '../../input/backup-list.ts';
+import type { BackupList } from '../../input/backup-list.ts';
 import type { Context } from '../../input/context.ts';
 import { assertOutside } from '../output-path.ts';
 
@@ -12,7 +12,7 @@ const MODE = 0o644;
  * Throws `usage` unless the node exporter would read `path`, or if writing it would change an input. The suffix also
  * keeps a mistyped command from replacing a backup.
  */
-export function assertMetricsPath(path: string, inputs: readonly string[]): void {
+export function assertMetricsPath(path: string, inputs: readonly BackupList[]): void {
   if (!path.endsWith('.prom')) {
     throw new UsageError(
       'usage',
@@ -23,7 +23,7 @@ export function assertMetricsPath(path: string, inputs: readonly string[]): void
     );
   }
   // A directory of backups may hold the metrics, because its listing skips them.
-  assertOutside(path, ...inputs.filter((input) => listBackups(input) === undefined));
+  assertOutside(path, ...inputs.flatMap((input) => (input.isFolder ? [] : input.path)));
 }
 
 /** Replaces `path` atomically. The temporary name does not end in `.prom`, so a scrape never sees a partial file. */

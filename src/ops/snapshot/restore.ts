@@ -17,7 +17,7 @@ import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
-import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
+import { type InputOptions, type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
 import { describePeers } from '../../member/membership.ts';
 import { memberAround } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
@@ -73,7 +73,9 @@ import { logChanges, logPaths } from './restore/upstream-log.ts';
 export type { RestoreReport } from './restore/report.ts';
 export { assertSpace, type RestoreTarget } from './restore/target.ts';
 
-export interface RestoreOptions extends DirectoryOptions, NewClusterOptions {
+export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pick<InputOptions, 'parts'> {
+  /** Turns authentication off in the result. Users and roles are kept. */
+  disablesAuth?: boolean;
   isHashCheckSkipped?: boolean;
   layout?: PageLayout;
   /** Owner of the created files. */
@@ -118,7 +120,11 @@ export async function restoreSnapshot(
 ): Promise<RestoreReport> {
   const open = options.acceptsLoss ? openDamagedInput : openInput;
   await using sharing = sharingInputs(context);
-  using input = await open(path, { walDir: options.sourceWalDir }, sharing);
+  using input = await open(
+    path,
+    { walDir: options.sourceWalDir, until: options.until, parts: options.parts, compacts: true },
+    sharing,
+  );
   return await input.withDisplayPaths(restoreOpened(input, options));
 }
 
@@ -258,7 +264,11 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   const editedCount = isEdited(origin) ? origin!.changes.length : 0;
   const rows = new BoltView(database.source);
   const bump = await planBump(amount, { revision, rows, editedCount, original, oldDataDirs }, context);
-  const edits = planEdits(cluster, facts, { target: targetVersion, bump });
+  const edits = planEdits(cluster, facts, {
+    target: targetVersion,
+    bump,
+    disablesAuth: options.disablesAuth,
+  });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const job: DatabaseJob = { database, facts, edits: edits.edits, layout, pacer };
   return { ...start, isKubernetes, targetVersion, bump, edits, job, pacer };

@@ -1,60 +1,58 @@
-/** `snapshot verify` over all its operands: expands directories of backups, verifies each file, and summarizes. */
-import { listNames } from '../../bytes/disk/directory.ts';
+/** `snapshot verify` over all its operands: expands folders of backups, verifies each one, and summarizes. */
 import { isWalOnly, type VerifyReport } from '../../check/report.ts';
-import { ToolError } from '../../errors.ts';
-import { type BackupList, isRemoved, listBackups, type SkippedFile } from '../../input/backup-list.ts';
+import {
+  type BackupList,
+  isRemoved,
+  type ListedBackup,
+  listInputs,
+  type ListOptions,
+  noBackupError,
+} from '../../input/backup-list.ts';
+import type { Context } from '../../input/context.ts';
 import { type LayerFindingSink, unreadableReport } from '../verdict.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
 import type { VerifySnapshotOptions } from './verify.ts';
 
-interface ListedInput {
-  path: string;
-  /** Set if the path is a directory of backups. */
-  list: BackupList | undefined;
-}
-
 interface SeriesOptions {
   maxAgeMs?: number | undefined;
-  verify(path: string, onFinding: LayerFindingSink | undefined): Promise<VerifyReport>;
+  verify(backup: ListedBackup, onFinding: LayerFindingSink | undefined): Promise<VerifyReport>;
   /** Receives the findings and the report of each file while the check runs. */
   observer?: { begin(path: string): LayerFindingSink; add(report: VerifyReport): void } | undefined;
 }
 
-/** Returns each path with the backups in it, if it is a directory of backups. */
-export function listInputs(paths: readonly string[], options: VerifySnapshotOptions = {}): ListedInput[] {
-  const isListed = !options.isCommand && !isWalOnly(options);
-  return paths.map((path) => ({ path, list: isListed ? listBackups(path) : undefined }));
+/** Expands the operands, unless they are commands or WALs. */
+export async function listSeries(
+  paths: readonly string[],
+  options: VerifySnapshotOptions & ListOptions,
+  context: Context,
+): Promise<BackupList[]> {
+  if (!options.isCommand && !isWalOnly(options)) return await listInputs(paths, options, context);
+  return paths.map((path) => ({ path, isFolder: false, backups: [{ path }], skipped: [] }));
 }
 
-/** Verifies the inputs in order. A directory without a backup gets a failed report of its own. */
+/** Verifies the inputs in order. A folder without a backup gets a failed report of its own. */
 export async function verifySeries(
-  inputs: readonly ListedInput[],
+  inputs: readonly BackupList[],
   options: SeriesOptions,
+  context: Context,
 ): Promise<BackupSummary> {
   const { observer, maxAgeMs } = options;
   const checked: CheckedBackup[] = [];
-  const skipped: SkippedFile[] = inputs.flatMap(({ list }) => list?.skipped ?? []);
-  const add = (report: VerifyReport): void => {
-    checked.push(checkedBackup(report));
+  const skipped = inputs.flatMap((list) => list.skipped);
+  const add = (report: VerifyReport, listed?: ListedBackup): void => {
+    checked.push(checkedBackup(report, listed));
     observer?.add(report);
   };
-  for (const { path, list } of inputs) {
+  for (const list of inputs) {
     const countBefore = checked.length;
-    for (const file of list?.paths ?? [path]) {
-      if (list && isRemoved(file)) skipped.push({ path: file, reason: 'removed during the check' });
-      else add(await options.verify(file, observer?.begin(file)));
+    for (const backup of list.backups) {
+      const { path } = backup;
+      if (list.isFolder && (await isRemoved(backup, context)))
+        skipped.push({ path, reason: 'removed during the check' });
+      else add(await options.verify(backup, observer?.begin(path)), backup);
     }
     if (checked.length === countBefore)
-      add(unreadableReport(path, noBackupError(path), observer?.begin(path)));
+      add(unreadableReport(list.path, list.error ?? noBackupError(list), observer?.begin(list.path)));
   }
   return summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs, skipped });
-}
-
-function noBackupError(path: string): ToolError {
-  const problem =
-    listNames(path).length === 0 ? 'is an empty directory' : 'contains no backup and is not a data directory';
-  return new ToolError('io.not-found', `${path} ${problem}`, {
-    where: { file: path },
-    hint: 'pass the directory that contains the backups, or the one that contains member/',
-  });
 }

@@ -7,6 +7,7 @@ import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
+import { assertNotV2Backup } from '../../member/v2-backup.ts';
 import {
   type LayerFindingSink,
   reportForEngine,
@@ -18,7 +19,10 @@ import {
 export interface VerifySnapshotOptions
   extends
     Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>,
-    Omit<InputOptions, 'skipsLevelCopy' | 'appliesWalToFile'> {
+    Omit<
+      InputOptions,
+      'skipsLevelCopy' | 'appliesWalToFile' | 'isInPlace' | 'until' | 'compacts' | 'checksAllDeltas'
+    > {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
   /** Compares an undamaged input with a cluster. Errors of the server are thrown. */
@@ -35,7 +39,7 @@ export async function verifySnapshot(
 ): Promise<VerifyReport> {
   const onFinding: LayerFindingSink = (finding) => options.onFinding?.(path, finding);
   try {
-    using input = await openInput(path, options, context);
+    using input = await openInput(path, { ...options, checksAllDeltas: true }, context);
     const checked = await input.withDisplayPaths(
       verifyOpened(input, {
         ...options,
@@ -77,6 +81,7 @@ async function check(
   const { layers, isQuick = false } = options;
   const hasPages = !isQuick && (layers === undefined || layers.includes('pages'));
   if (input.isFile) await assertNotCrlf(input, new Pacer({ signal }));
+  else assertNotV2Backup(input.files.database, name);
   const report = await verify(path, {
     layers,
     isQuick,

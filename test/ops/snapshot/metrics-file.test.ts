@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
+import { listInputs } from '../../../src/input/backup-list.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { assertMetricsPath, writeMetricsFile } from '../../../src/ops/snapshot/metrics-file.ts';
 import { plantMember } from '../../check/directories.ts';
@@ -33,9 +34,11 @@ test('leaves exactly one complete file if any step fails', (t) => {
   }
 });
 
-test('accepts a path in a directory of backups, but not in a data directory', (t) => {
+test('accepts a path in a directory of backups, but not in a data directory', async (t) => {
   const folder = scratch(t);
-  assertMetricsPath(join(folder, 'a.prom'), [folder]);
+  const check = async (): Promise<void> =>
+    assertMetricsPath(join(folder, 'a.prom'), await listInputs([folder], {}, plainContext()));
+  await check();
   plantMember(folder);
-  assert.throws(() => assertMetricsPath(join(folder, 'a.prom'), [folder]), /is inside the input/);
+  await assert.rejects(check, /is inside the input/);
 });

@@ -2,18 +2,21 @@ import assert from 'node:assert/strict';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { type ListedBackup, listInputs } from '../../../src/input/backup-list.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { BackupSummary } from '../../../src/ops/snapshot/backup-summary.ts';
-import { listInputs, verifySeries } from '../../../src/ops/snapshot/verify-series.ts';
+import { verifySeries } from '../../../src/ops/snapshot/verify-series.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
 import { scratch } from '../../support/scratch.ts';
 
 type Row = readonly [name: string, revision: number, ageHours: number, damage?: typeof changeValue];
 
-const verify = (path: string): ReturnType<typeof verifySnapshot> => verifySnapshot(path, {}, plainContext());
-const check = (...paths: string[]): Promise<BackupSummary> =>
-  verifySeries(listInputs(paths), { verify, maxAgeMs: 26 * HOUR_MS });
+const context = plainContext();
+const verify = ({ path }: ListedBackup): ReturnType<typeof verifySnapshot> =>
+  verifySnapshot(path, {}, context);
+const check = async (...paths: string[]): Promise<BackupSummary> =>
+  verifySeries(await listInputs(paths, {}, context), { verify, maxAgeMs: 26 * HOUR_MS }, context);
 const statesOf = ({ backups }: BackupSummary): string[] =>
   backups.map(({ path, state }) => `${basename(path)} ${state}`);
 
@@ -67,25 +70,32 @@ test('a directory without a backup fails, even beside a good one', async (t) => 
   writeFileSync(join(empty, 'a.db.part'), '');
   const { outcome, counts } = await check(folderOf(t, ['a', 2, 1]), empty);
   assert.deepEqual([outcome, counts.good, counts.missing], ['failed', 1, 1]);
-  assert.equal((await verifySeries(listInputs([empty]), { verify })).outcome, 'failed');
+  assert.equal(
+    (await verifySeries(await listInputs([empty], {}, context), { verify }, context)).outcome,
+    'failed',
+  );
 });
 
 test('skips a file that is deleted during the check, but not a dangling link or an undecodable name', async (t) => {
   const folder = folderOf(t, ['a', 2, 25], ['b', 3, 1]);
   symlinkSync('nowhere', join(folder, 'c'));
   writeFileSync(Buffer.concat([Buffer.from(`${folder}/`), Buffer.of(0xff)]), '');
-  const inputs = listInputs([folder]);
+  const inputs = await listInputs([folder], {}, context);
   rmSync(join(folder, 'a'));
-  const summary = await verifySeries(inputs, { verify });
+  const summary = await verifySeries(inputs, { verify }, context);
   assert.deepEqual(summary.skipped, [{ path: join(folder, 'a'), reason: 'removed during the check' }]);
   assert.deepEqual(statesOf(summary), ['\ufffd missing', 'c missing', 'b good']);
 });
 
 test('a backup of another cluster is not good', async (t) => {
   const cluster = { endpoint: 'there', isSame: false, reason: 'differs', revision: 9, revisionsBehind: 7 };
-  const summary = await verifySeries(listInputs([folderOf(t, ['a', 2, 1])]), {
-    verify: async (path) => ({ ...(await verify(path)), cluster }),
-  });
+  const summary = await verifySeries(
+    await listInputs([folderOf(t, ['a', 2, 1])], {}, context),
+    {
+      verify: async (backup) => ({ ...(await verify(backup)), cluster }),
+    },
+    context,
+  );
   assert.deepEqual(
     [summary.outcome, statesOf(summary), summary.newestGood],
     ['failed', ['a foreign'], undefined],

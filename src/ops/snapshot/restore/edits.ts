@@ -24,7 +24,7 @@ export interface EditPlan {
 export function planEdits(
   cluster: RestoredCluster,
   facts: SnapshotFacts,
-  options: { target: Version; bump: Bump | undefined },
+  options: { target: Version; bump: Bump | undefined; disablesAuth?: boolean | undefined },
 ): EditPlan {
   const { target, bump } = options;
   const clusterVersion = clusterVersionFor(facts, target);
@@ -34,6 +34,8 @@ export function planEdits(
     setRow(edits, 'key', key, new Uint8Array());
     setRow(edits, 'meta', SCHEDULED_KEY, encodeMark(bump.newRevision));
   }
+  if (options.disablesAuth && facts.state.isAuthEnabled)
+    setRow(edits, 'auth', 'authEnabled', Uint8Array.of(0));
   if (clusterVersion !== undefined) setRow(edits, 'cluster', CLUSTER_VERSION, Buffer.from(clusterVersion));
   if (clusterVersion !== undefined || endsDowngrade(facts.state, target))
     setRow(edits, 'cluster', DOWNGRADE, undefined);

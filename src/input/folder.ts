@@ -1,0 +1,83 @@
+/** Reads one folder, local or in S3, and decides whether it holds the files of a member or backups. */
+import { statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { listNames, pathExists } from '../bytes/disk/directory.ts';
+import { MemorySource, openFile } from '../bytes/disk/source.ts';
+import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import { parseSegmentName } from '../format/wal/name.ts';
+import { isMemberPart } from '../member/locate.ts';
+import { findMemberDir } from '../member/paths.ts';
+import { isV2Database, V2_DATABASE_SIZE_MAX } from '../member/v2-backup.ts';
+import type { Context } from './context.ts';
+import { isLevelFile } from './file-type.ts';
+import { childOf, type FolderEntry } from './folder-entry.ts';
+import { type BackupLayout, layoutOfFolder, mayBeKubespray } from './layouts.ts';
+import { isS3Url } from './s3/url.ts';
+
+export interface Folder {
+  path: string;
+  /** Sorted by name. */
+  entries: FolderEntry[];
+  /** Whether it is a data directory, a part of one, or a LevelDB. */
+  isMember: boolean;
+  /** Set if it is a subfolder of a layout. */
+  layout: BackupLayout | undefined;
+}
+
+const MEMBER_DATABASE = [MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME].join('/');
+
+/** Lists a directory or a prefix. A missing one is empty. Throws `io.` and `s3.` errors. */
+export async function listFolder(path: string, context: Context): Promise<FolderEntry[]> {
+  if (isS3Url(path)) return await (await import('./s3/read.ts')).listPrefix(path, context);
+  return listNames(path).map((name) => localEntryOf(join(path, name)));
+}
+
+/** Returns the entry for a local path. An unreadable one has no size; opening it reports the reason. */
+export function localEntryOf(path: string): FolderEntry {
+  const name = basename(path);
+  try {
+    const stat = statSync(path);
+    return {
+      name,
+      isDirectory: stat.isDirectory(),
+      sizeBytes: stat.size,
+      modifiedMs: Math.floor(stat.mtimeMs),
+    };
+  } catch {
+    return { name, isDirectory: false };
+  }
+}
+
+/** Throws like {@link listFolder}. */
+export async function readFolder(path: string, context: Context): Promise<Folder> {
+  const entries = await listFolder(path, context);
+  const names = entries.map(({ name }) => name);
+  const name = basename(resolve(path));
+  const isKubespray = mayBeKubespray(names) && (await holdsV2Backup(path, context));
+  const isMember = !isKubespray && looksLikeMember(path, entries);
+  // A backup that was saved into a real data directory does not make it a folder of backups.
+  const layout = isMember ? undefined : layoutOfFolder(name, names);
+  return { path, entries, isMember, layout };
+}
+
+function looksLikeMember(path: string, entries: readonly FolderEntry[]): boolean {
+  if (entries.some(({ name }) => isLevelFile(name) || parseSegmentName(name))) return true;
+  if (!isS3Url(path)) return isMemberPart(path) || findMemberDir(path) !== undefined;
+  const has = (wanted: string): boolean =>
+    entries.some(({ name, isDirectory }) => isDirectory && name === wanted);
+  return has(MEMBER_DIRECTORY) || (has(SNAP_DIRECTORY) && has(WAL_DIRECTORY));
+}
+
+async function holdsV2Backup(folder: string, context: Context): Promise<boolean> {
+  const path = childOf(folder, MEMBER_DATABASE);
+  // Without a database, only the name tells the folder from a damaged data directory.
+  const isNamed = layoutOfFolder(basename(resolve(folder)), []) !== undefined;
+  if (!isS3Url(path)) return pathExists(path) ? isV2Database(() => openFile(path)) : isNamed;
+  const { readObject, statObject } = await import('./s3/read.ts');
+  const { sizeBytes } = (await statObject(path, context)) ?? {};
+  if (sizeBytes === undefined) return isNamed;
+  if (sizeBytes > V2_DATABASE_SIZE_MAX) return false;
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of readObject(path, context)) chunks.push(chunk);
+  return isV2Database(() => new MemorySource(Buffer.concat(chunks)));
+}

@@ -1,0 +1,78 @@
+/** The files in a folder of gardener, and which of them belong together by their names. */
+import { basename } from 'node:path/posix';
+import { childOf, type FolderEntry } from '../folder-entry.ts';
+import type { Folder } from '../folder.ts';
+import { type GardenerName, parseGardenerName } from '../layouts.ts';
+
+export interface GardenerFile extends FolderEntry, GardenerName {
+  path: string;
+}
+
+/** Each list is sorted by time. */
+export type GardenerFiles = Record<'fulls' | 'deltas', GardenerFile[]>;
+
+/** Returns the full backups and the deltas among the entries. */
+export function gardenerFilesOf(folder: string, entries: readonly FolderEntry[]): GardenerFiles {
+  const files = entries
+    .flatMap((entry) => {
+      const name = entry.isDirectory ? undefined : parseGardenerName(basename(entry.name));
+      return name ? { ...entry, ...name, path: childOf(folder, entry.name) } : [];
+    })
+    .sort((a, b) => a.timeMs - b.timeMs || a.revision - b.revision);
+  return { fulls: files.filter(({ isFull }) => isFull), deltas: files.filter(({ isFull }) => !isFull) };
+}
+
+/** Returns the files of gardener in a folder, or undefined if it has none. */
+export function gardenerPartsOf({ path, entries, isMember }: Folder): GardenerFile[] | undefined {
+  const { fulls, deltas } = gardenerFilesOf(path, entries);
+  return fulls.length + deltas.length > 0 && !isMember ? [...fulls, ...deltas] : undefined;
+}
+
+/** The point to stop at. A field is infinite if it is not set. */
+export interface GardenerLimit {
+  revision: number;
+  timeMs: number;
+}
+
+/** Returns the full backups to start from, best first. The list is empty for a time before the oldest. */
+export function fullsToTry(
+  { fulls, deltas }: GardenerFiles,
+  { revision, timeMs }: GardenerLimit,
+): GardenerFile[] {
+  const earlier = fulls.filter((full) => full.revision <= revision && full.timeMs <= timeMs).reverse();
+  const [best] = earlier;
+  // The last revisions before a full backup are in no delta, but in the history of that backup.
+  const later = fulls.slice(best ? fulls.indexOf(best) : 0).find((full) => full.revision > revision);
+  if (!later || best?.revision === revision) return earlier;
+  const isInDelta = deltas.some((delta) => delta.firstRevision <= revision && revision <= delta.revision);
+  return best && isInDelta ? earlier : [later];
+}
+
+/**
+ * Returns the deltas that continue a full backup, in the order in which to apply them.
+ *
+ * A restore makes a cluster use its revisions again, so only time tells which files belong together. A delta from
+ * before the full backup can still continue it, because gardener's compaction job stores its result late. It is used
+ * only to reach a later delta, and only if the full backup is compacted at its revision, as that job leaves it.
+ */
+export function deltasAfter(
+  full: GardenerFile,
+  { baseRevision: revision, compactRevision }: { baseRevision: number; compactRevision: number },
+  { fulls, deltas }: GardenerFiles,
+): GardenerFile[] {
+  const beyond = deltas.filter((delta) => delta.revision > revision).sort((a, b) => a.revision - b.revision);
+  const later = beyond.filter(({ timeMs }) => timeMs >= full.timeMs);
+  const hasGoneDown = fulls.some((one) => one.timeMs < full.timeMs && one.revision > revision);
+  const needsEarlier = later.length > 0 && later.every(({ firstRevision }) => firstRevision > revision + 1);
+  const used = needsEarlier && compactRevision === revision && !hasGoneDown ? beyond : later;
+  const nextMs = fulls.find(({ timeMs }) => timeMs > full.timeMs)?.timeMs ?? Infinity;
+  return used.toSorted((a, b) => Number(a.timeMs > nextMs) - Number(b.timeMs > nextMs));
+}
+
+/** Returns the file with the highest revision that may be from before `timeMs`. */
+export function furthestFile({ fulls, deltas }: GardenerFiles, timeMs: number): GardenerFile {
+  // The revisions between the last delta and the next full backup have no time.
+  const endMs = fulls.find((full) => full.timeMs > timeMs)?.timeMs ?? Infinity;
+  const files = [...fulls, ...deltas].filter((file) => file.timeMs <= endMs);
+  return files.reduce((furthest, file) => (file.revision > furthest.revision ? file : furthest));
+}

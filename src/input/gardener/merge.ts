@@ -1,0 +1,301 @@
+/**
+ * Builds one backup from a folder of gardener: a full backup, plus each later revision of the deltas once.
+ *
+ * The result never hides a loss. If it ends before the wanted point, or its full backup is damaged, there is a finding,
+ * and its origin record says that it is lossy. The record also keeps any WAL from being applied to the result, whose
+ * consistent index is still that of the full backup.
+ */
+import { disposableList } from '../../bytes/closing.ts';
+import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { CorruptError, type Finding, findingOf, ToolError } from '../../errors.ts';
+import { readParts } from '../../format/archive/reader.ts';
+import { assertDeltaDigest, type DeltaEvent, deltaRevisions } from '../../format/backup/delta.ts';
+import { schemaOfView } from '../../member/schema-reader.ts';
+import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
+import { boltTarget, createFile } from '../../store/new-file.ts';
+import { rewrite, viewSource } from '../../store/rewrite.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../../store/schema/origin.ts';
+import type { Context } from '../context.ts';
+import type { FolderEntry } from '../folder-entry.ts';
+import { streamSourceOf } from '../sources.ts';
+import {
+  deltasAfter,
+  fullsToTry,
+  furthestFile,
+  type GardenerFile,
+  type GardenerFiles,
+  gardenerFilesOf,
+  type GardenerLimit,
+} from './files.ts';
+import { DeltaHistory } from './history.ts';
+
+export interface MergeOptions {
+  /** The files to use, if not all of the folder. */
+  parts?: readonly FolderEntry[] | undefined;
+  /** The point to stop at. Only a revision or a time ends the deltas early; other kinds are left to the caller. */
+  until?: { revision: number } | { timeMs: number } | object | undefined;
+  /** Compacts the result at its last revision. */
+  compacts?: boolean | undefined;
+  /** Also checks the deltas that the result does not need. */
+  checksAllDeltas?: boolean | undefined;
+}
+
+/** A file without its wrappers. */
+export interface PlainFile {
+  path: string;
+  damage: readonly Finding[];
+}
+
+export interface MergeJob extends MergeOptions {
+  folder: string;
+  parts: readonly FolderEntry[];
+  /** Path of the backup to create. */
+  output: string;
+  /** Unpacks a full backup. The file must exist for as long as the result is used. */
+  open(path: string): Promise<PlainFile>;
+}
+
+export interface Merged {
+  /** `output`, or the plain full backup if it is the result. */
+  path: string;
+  findings: Finding[];
+}
+
+interface Base extends Disposable {
+  file: GardenerFile;
+  database: Database;
+  history: DeltaHistory;
+  /** Why its values are not confirmed. */
+  damage: Finding | undefined;
+}
+
+/** Throws `delta.gap` without a full backup, `recover.until` for a time before the oldest, and errors of access. */
+export async function mergeGardener(job: MergeJob, context: Context): Promise<Merged> {
+  const merge = new Merge(job, context);
+  using bases = disposableList<Base>();
+  let fallback: string | undefined;
+  for (const file of merge.candidates()) {
+    const plain = await job.open(file.path).catch((error: unknown) => merge.addDamage(error, file));
+    merge.findings.push(...(plain?.damage ?? []));
+    fallback ??= plain?.path;
+    const base = plain && (await merge.openBase(file, plain.path));
+    if (base) bases.push(base);
+    if (base && !base.damage) break;
+  }
+  const base = bases.find(({ damage }) => !damage) ?? bases[0];
+  const merged =
+    base && (await merge.build(base).catch((error: unknown) => merge.addDamage(error, base.file)));
+  if (merged) return merged;
+  const [first] = merge.findings;
+  if (fallback === undefined) throw new CorruptError(first!.code, first!.message, first);
+  const message = `the deltas in ${job.folder} cannot be applied, because no full backup is readable`;
+  merge.findings.push({ code: 'delta.gap', severity: 'lossy', message, where: { file: job.folder } });
+  return { path: fallback, findings: merge.findings };
+}
+
+class Merge {
+  readonly findings: Finding[] = [];
+  readonly #job: MergeJob;
+  readonly #context: Context;
+  readonly #pacer: Pacer;
+  readonly #files: GardenerFiles;
+  readonly #limit: GardenerLimit;
+  /** Time of the first revision after the limit, once it was read. */
+  #nextMs: number | undefined;
+  /** A sentence for each full backup that is unreadable or fails its SHA-256. */
+  readonly #fullDamage: string[] = [];
+  /** The first contradiction between the files. */
+  #conflict: string | undefined;
+
+  constructor(job: MergeJob, context: Context) {
+    this.#job = job;
+    this.#context = context;
+    this.#pacer = new Pacer({ signal: context.signal });
+    this.#files = gardenerFilesOf(job.folder, job.parts);
+    this.#limit = { revision: Infinity, timeMs: Infinity, ...job.until };
+  }
+
+  /** Returns the full backups to start from, best first. */
+  candidates(): GardenerFile[] {
+    const [oldest] = this.#files.fulls;
+    if (!oldest) {
+      const file = this.#job.folder;
+      throw new CorruptError('delta.gap', `${file} has deltas of gardener, but no full backup`, {
+        where: { file },
+        hint: 'add the file Full-* that precedes them',
+      });
+    }
+    const fulls = fullsToTry(this.#files, this.#limit);
+    if (fulls.length > 0) return fulls;
+    const reason = `${oldest.path} is of ${timeText(oldest.timeMs)}`;
+    throw new ToolError(
+      'recover.until',
+      `cannot find a revision at ${timeText(this.#limit.timeMs)}: ${reason}`,
+      {
+        hint: 'pass a revision instead',
+      },
+    );
+  }
+
+  /** Records an error about the content of a file, and rethrows any other error. */
+  addDamage(error: unknown, { path }: GardenerFile): undefined {
+    const isEmpty = error instanceof ToolError && error.code === 'kind.empty';
+    if (!isEmpty && !(error instanceof CorruptError)) throw error;
+    const { code, message } = error;
+    const isOwn = error.where?.file === path;
+    const text = isOwn ? message : `${path} is damaged: ${message}`;
+    this.#fullDamage.push(text);
+    this.findings.push({ code, severity: 'lossy', message: text, where: { file: path }, affects: 'archive' });
+    return undefined;
+  }
+
+  /** Returns undefined if the full backup is unreadable. */
+  async openBase(file: GardenerFile, path: string): Promise<Base | undefined> {
+    let database: Database | undefined;
+    try {
+      database = openDatabase(path);
+      const countBefore = this.findings.length;
+      await assertSealed(database).catch((error: unknown) => this.addDamage(error, file));
+      const history = new DeltaHistory(database, this.#context.disk);
+      const resources = disposableList<Disposable>(history, database);
+      const damage = this.findings[countBefore];
+      return { file, database, history, damage, [Symbol.dispose]: resources[Symbol.dispose] };
+    } catch (error) {
+      database?.close();
+      return this.addDamage(error, file);
+    }
+  }
+
+  async build(base: Base): Promise<Merged> {
+    const { file, database, history, damage } = base;
+    const { output, until, compacts = false } = this.#job;
+    const { findings } = this;
+    await this.#applyDeltas(file, history);
+    const { baseRevision, revision } = history;
+    // Even if the deltas make up for a damaged full backup, its users and roles are lost.
+    const fullDamage = this.#fullDamage.map((message) =>
+      damage ? `${message}; any value may be wrong` : `${message}; ${file.name} is used instead`,
+    );
+    const losses = [...fullDamage, ...this.#lostEnd(file, revision)];
+    const isByTime = this.#limit.timeMs < Infinity;
+    if (isByTime) this.#notePoint(revision);
+    if (revision === baseRevision && losses.length === 0) return { path: database.path, findings };
+
+    // The caller needs the history to find a point that is not the last revision.
+    const isAtEnd = until === undefined || isByTime || this.#limit.revision === revision;
+    const { rows, changes } = await history.finish(
+      compacts && isAtEnd && revision > baseRevision,
+      this.#pacer,
+    );
+    const applied = `applied ${plural(revision - baseRevision, 'revision')} from deltas to ${file.name}`;
+    const origin = {
+      command: 'delta replay',
+      changes: [...losses, applied, ...changes],
+      doubt: 'deltas hold only keys, so changes of users, roles and leases are missing',
+      isLossy: losses.length > 0,
+    };
+    const state = { ...schemaOfView(rows, file.path, () => {}), revision };
+    rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
+    const source = viewSource(rows, database.source.size);
+    await createFile(this.#context.disk, output, (created) =>
+      rewrite(source, undefined, boltTarget(created, { hasTrailer: true }), this.#pacer),
+    );
+    return { path: output, findings };
+  }
+
+  /** Applies the deltas up to the limit or the first gap. Another delta can stand in for a damaged one. */
+  async #applyDeltas(full: GardenerFile, history: DeltaHistory): Promise<void> {
+    const { checksAllDeltas } = this.#job;
+    const progress = this.#context.progress?.(`reading the deltas in ${this.#job.folder}`);
+    const problems: Array<{ finding: Finding; delta: GardenerFile }> = [];
+    const used = deltasAfter(full, history, this.#files);
+    const deltas = [...new Set([...used, ...this.#files.deltas])];
+    for (const [index, delta] of deltas.entries()) {
+      const isNeeded = index < used.length && !this.#isAtLimit(history);
+      if (!isNeeded && !checksAllDeltas) continue;
+      progress?.(index, deltas.length);
+      const report = (finding: Finding): void => void problems.push({ finding, delta });
+      try {
+        for await (const events of this.#read(delta, report)) if (isNeeded) this.#add(events, history, delta);
+      } catch (error) {
+        if (!(error instanceof CorruptError)) throw error;
+        report(findingOf(error));
+      }
+    }
+    const conflict = await history.cutAtConflict(this.#pacer);
+    if (conflict !== undefined) {
+      this.#nextMs = undefined;
+      const delta = used.find(({ revision }) => revision >= conflict) ?? used.at(-1)!;
+      const message = `revision ${conflict} in ${delta.path} does not continue the history of its keys`;
+      problems.push({ finding: { code: 'delta.conflict', severity: 'lossy', message, where: {} }, delta });
+    }
+    const firstGap = problems.find(({ finding }) => finding.code === 'delta.gap');
+    const isDone = this.#isAtLimit(history);
+    for (const problem of problems) {
+      const { finding, delta } = problem;
+      if (finding.code === 'delta.conflict') this.#conflict ??= finding.message;
+      if (finding.code === 'delta.gap' && (problem !== firstGap || delta.revision <= history.revision))
+        continue;
+      const isHarmless = finding.code !== 'delta.conflict' && (isDone || delta.revision <= history.revision);
+      this.findings.push(isHarmless && !checksAllDeltas ? { ...finding, severity: 'note' } : finding);
+    }
+  }
+
+  #isAtLimit({ revision }: DeltaHistory): boolean {
+    return revision >= this.#limit.revision || this.#nextMs !== undefined;
+  }
+
+  #add(events: DeltaEvent[], history: DeltaHistory, delta: GardenerFile): void {
+    const [{ timeMs, kv }] = events as [DeltaEvent];
+    if (this.#isAtLimit(history)) return;
+    if (kv.modRevision === history.revision + 1 && timeMs > this.#limit.timeMs) this.#nextMs = timeMs;
+    else history.add(events, delta.path);
+  }
+
+  async *#read(
+    { path, sizeBytes }: GardenerFile,
+    report: (finding: Finding) => void,
+  ): AsyncGenerator<DeltaEvent[]> {
+    const { disk, signal, identities } = this.#context;
+    const { progress: _, ...quiet } = this.#context;
+    using content = new ScratchFile(disk);
+    const input = await streamSourceOf(path)?.open(path, quiet, sizeBytes);
+    for await (const { chunks } of readParts(path, { report, input, disk, signal, identities }))
+      for await (const chunk of chunks) content.append(chunk);
+    await assertDeltaDigest(content, path, signal);
+    yield* deltaRevisions(content, path, signal);
+  }
+
+  /** Reports if the names of the files promise a later revision, within the limit. Returns the sentences. */
+  #lostEnd(full: GardenerFile, revision: number): string[] {
+    const conflicts = this.#conflict === undefined ? [] : [this.#conflict];
+    const furthest = furthestFile(this.#files, this.#limit.timeMs);
+    if (this.#nextMs !== undefined || Math.min(furthest.revision, this.#limit.revision) <= revision)
+      return conflicts;
+    const reason =
+      furthest.timeMs < full.timeMs
+        ? 'it is older than the full backup, so the cluster may have been restored or wiped'
+        : 'no usable delta has the revisions between';
+    const message = `the result ends at revision ${revision}, but ${furthest.path} has ${furthest.revision}: ${reason}`;
+    this.findings.push({ code: 'delta.gap', severity: 'lossy', message, where: { file: this.#job.folder } });
+    return [message, ...conflicts];
+  }
+
+  #notePoint(revision: number): void {
+    const next =
+      this.#nextMs === undefined ? 'no delta dates a later one' : `the next is of ${timeText(this.#nextMs)}`;
+    this.#context.notice?.(
+      `${this.#job.folder}: revision ${revision} at ${timeText(this.#limit.timeMs)}; ${next}`,
+    );
+  }
+}
+
+const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace('.000', '');
+
+/** The result gets a new SHA-256, so the one of the full backup must match. */
+async function assertSealed(database: Database): Promise<void> {
+  if (!database.trailer) throw new CorruptError('backup.digest-missing', 'it does not end with a SHA-256');
+  await assertDigest(database, startDigest(database));
+}

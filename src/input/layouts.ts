@@ -1,0 +1,121 @@
+/** The names under which Kubernetes distributions keep their backups. docs/layouts.md shows each layout. */
+import { MEMBER_DIRECTORY } from '../format/datadir.ts';
+
+export interface BackupLayout {
+  /** The programs that write this layout. */
+  writer: string;
+  /** Names of the files beside a backup that hold no keys. */
+  companion?: RegExp;
+  /** Path of the backup in the writer's archive. */
+  entry?: RegExp;
+  /** Set if the writer keeps its backups in subfolders. */
+  folder?: {
+    /** Returns whether a folder of this name, with entries of these names, is such a subfolder. */
+    matches(name: string, names: readonly string[]): boolean;
+    /** Name of the only backup in it. */
+    backup?: string;
+    /** Names that are companions only in such a folder. */
+    companion?: string;
+  };
+}
+
+const GARDENER_NAME = /^(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\..+)?$/;
+const KUBESPRAY_BACKUP = 'snapshot.db';
+const KOPS_BACKUP = 'etcd.backup.gz';
+const KOPS_META = '_etcd_backup.meta';
+
+/** Talos and plain folders need no row: all of their files are backups. */
+const LAYOUTS: readonly BackupLayout[] = [
+  { writer: 'k3s and RKE2', companion: /^\.metadata$/ },
+  { writer: 'RKE1', companion: /\.rkestate$/, entry: /^backup\/[^/.]+(?:\.[^/]*_etcd)?$/ },
+  { writer: 'k0s', entry: /^etcd-snapshot\.db$/ },
+  { writer: 'OpenShift', companion: /^static_kuberesources_.+\.tar\.gz$/ },
+  {
+    writer: 'Kubespray',
+    folder: {
+      matches: (name, names) =>
+        /^etcd-\d{4}-\d\d-\d\d_\d\d:\d\d:\d\d$/.test(name) ||
+        (names.includes(KUBESPRAY_BACKUP) && (/^etcd-\d/.test(name) || names.includes(MEMBER_DIRECTORY))),
+      backup: KUBESPRAY_BACKUP,
+      companion: MEMBER_DIRECTORY,
+    },
+  },
+  {
+    writer: 'kOps',
+    companion: /^_etcd_backup\.meta$/,
+    folder: {
+      matches: (name, names) =>
+        /^\d{4}-\d\d-\d\dT[\d:]{8}Z-\d+$/.test(name) ||
+        names.includes(KOPS_BACKUP) ||
+        names.includes(KOPS_META),
+      backup: KOPS_BACKUP,
+    },
+  },
+  {
+    writer: 'gardener',
+    folder: { matches: (name, names) => name === 'v1' || names.some((one) => GARDENER_NAME.test(one)) },
+  },
+];
+
+const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;
+const TEXT_NAME = /\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i;
+
+/** Names that are not backups in any folder. */
+const OTHER_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
+  [/\.(?:part|partial|tmp|temp)$/i, 'temporary file'],
+  [/^\./, 'hidden file'],
+  [CHECKSUM_NAME, 'checksum or signature'],
+  [TEXT_NAME, 'not named like a backup'],
+];
+
+/** Returns whether gardener uses a subfolder of this name. Its files continue those of its sibling folders. */
+export const isGardenerFolder = (name: string): boolean => /^(?:v[12]|Backup-\d+)$/.test(name);
+
+/** Returns the layout of which a folder is a subfolder, if there is one. */
+export function layoutOfFolder(name: string, names: readonly string[]): BackupLayout | undefined {
+  return LAYOUTS.find(({ folder }) => folder?.matches(name, names));
+}
+
+/** Returns whether a folder with these entries may be one of Kubespray, although it looks like a data directory. */
+export const mayBeKubespray = (names: readonly string[]): boolean =>
+  names.includes(KUBESPRAY_BACKUP) && names.includes(MEMBER_DIRECTORY);
+
+/** Returns the layout in which an entry of this name is a companion. `own` is the layout of its folder. */
+export function layoutOfCompanion(name: string, own?: BackupLayout): BackupLayout | undefined {
+  return own?.folder?.companion === name ? own : LAYOUTS.find(({ companion }) => companion?.test(name));
+}
+
+/** Returns the reason why a file of this name beside backups is not one itself, if there is any. */
+export function reasonToSkip(name: string): string | undefined {
+  return OTHER_NAMES.find(([pattern]) => pattern.test(name))?.[1];
+}
+
+/** Returns whether a skipped file is text by its name. Others, such as temporary files, may hold keys. */
+export const isNamedAsText = (name: string): boolean => CHECKSUM_NAME.test(name) || TEXT_NAME.test(name);
+
+/** Returns whether this path in an archive is that of a backup, whatever its content. */
+export function isBackupEntry(path: string): boolean {
+  return LAYOUTS.some(({ entry }) => entry?.test(path));
+}
+
+export interface GardenerName {
+  isFull: boolean;
+  /** The first revision in a delta. */
+  firstRevision: number;
+  /** The last revision in the file. For a full backup it can be too low (gardener/etcd-backup-restore#1044). */
+  revision: number;
+  /** Time of creation in milliseconds since 1970. */
+  timeMs: number;
+}
+
+/** Parses a name such as `Incr-00000022-00000029-1772442000.gz`. The content tells its wrappers, so any suffix is accepted. */
+export function parseGardenerName(name: string): GardenerName | undefined {
+  const [, kind, first, revision, seconds] = GARDENER_NAME.exec(name) ?? [];
+  if (kind === undefined || reasonToSkip(name) !== undefined) return undefined;
+  return {
+    isFull: kind === 'Full',
+    firstRevision: Number(first),
+    revision: Number(revision),
+    timeMs: Number(seconds) * 1000,
+  };
+}

@@ -1,0 +1,185 @@
+/**
+ * The connection to S3, configured by the `AWS_*` variables and the profile. No error of the SDK leaves this folder:
+ * its messages and causes can hold tokens, or the password of a proxy.
+ */
+import { readFileSync } from 'node:fs';
+import { Agent } from 'node:https';
+import { homedir } from 'node:os';
+import { ioError } from '../../bytes/disk/io-error.ts';
+import { formatDuration } from '../../bytes/text/duration.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
+import type { Context } from '../context.ts';
+import type * as Sdk from './sdk-package.ts';
+
+const DEFAULT_TIMEOUT_MS = 30_000;
+/** Twelve days. The SDK adds to a timeout, and a timer overflows at twice this value. */
+const TIMEOUT_MS_MAX = 2 ** 30;
+const DEFAULT_REGION = 'us-east-1';
+
+export interface S3Connection {
+  sdk: typeof Sdk;
+  client: Sdk.S3Client;
+  /** Longest silence of the server in milliseconds. */
+  timeoutMs: number;
+}
+
+let cached: { settings: string; connection: Promise<S3Connection> } | undefined;
+
+/** Returns the connection. Calls with the same settings share its credentials and its sockets. */
+export function connectToS3({ networkTimeoutMs = DEFAULT_TIMEOUT_MS }: Context): Promise<S3Connection> {
+  // The SDK would warn on each run that its later releases need a newer Node.js.
+  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
+  if (!hasHome()) process.env['HOME'] = '/';
+  const settings = JSON.stringify([process.env, networkTimeoutMs]);
+  if (cached?.settings !== settings)
+    cached = { settings, connection: connect(Math.min(networkTimeoutMs || Infinity, TIMEOUT_MS_MAX)) };
+  return cached.connection;
+}
+
+/** A user in a container often has no home directory. The SDK then fails, even if it needs no profile. */
+function hasHome(): boolean {
+  try {
+    return homedir() !== '';
+  } catch {
+    return false;
+  }
+}
+
+async function connect(timeoutMs: number): Promise<S3Connection> {
+  const sdk = await import('./sdk-package.ts');
+  const { configFile, credentialsFile } = await sdk.loadSharedConfigFiles({ ignoreCache: true });
+  const name = sdk.getProfileName({});
+  const profile = { ...configFile[name], ...credentialsFile[name] };
+  const services = configFile[`services.${profile['services']}`];
+  const variable = (...names: string[]): string | undefined =>
+    names.map((one) => process.env[`AWS_${one}`]).find(Boolean);
+  const region = variable('REGION', 'DEFAULT_REGION') ?? profile['region'] ?? DEFAULT_REGION;
+  const endpoint =
+    variable('ENDPOINT_URL_S3', 'ENDPOINT_URL') ?? services?.['s3.endpoint_url'] ?? profile['endpoint_url'];
+  if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
+    throw new ToolError('s3.failed', 'the endpoint of S3 is not a URL', {
+      hint: 'set AWS_ENDPOINT_URL to https://HOST[:PORT]',
+    });
+  const style = profile['s3.addressing_style'] ?? (endpoint === undefined ? 'virtual' : 'path');
+  const ca = readCa(variable('CA_BUNDLE') ?? profile['ca_bundle']);
+  const proxy = proxyFor(sdk, endpoint ?? `https://s3.${region}.amazonaws.com`);
+  const client = new sdk.S3Client({
+    region,
+    forcePathStyle: style === 'path',
+    followRegionRedirects: true,
+    // Other servers reject the checksums that the SDK adds by default. Uploads send Content-MD5 instead.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    expectContinueHeader: false,
+    requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...agentsOf(sdk, proxy, ca) },
+  });
+  return { sdk, client, timeoutMs };
+}
+
+function readCa(path: string | undefined): { ca?: Buffer } {
+  try {
+    return path === undefined ? {} : { ca: readFileSync(path) };
+  } catch (error) {
+    throw new ToolError(
+      's3.failed',
+      `the CA bundle: ${ioError(error, { operation: 'open', path: path! }).message}`,
+    );
+  }
+}
+
+/** Returns the URL of the proxy, or an empty string. Throws if it is invalid, without repeating its password. */
+function proxyFor(sdk: typeof Sdk, endpoint: string): string {
+  const found = sdk.getProxyForUrl(endpoint);
+  if (found === '') return found;
+  // As in curl and Go, a proxy without a scheme speaks plain HTTP. The package assumes the scheme of the endpoint.
+  const proxy = Object.values(process.env).includes(found) ? found : found.replace(/^https:/, 'http:');
+  try {
+    const { username, password } = new URL(proxy);
+    decodeURIComponent(username + password);
+    return proxy;
+  } catch {
+    throw new ToolError('s3.failed', 'HTTPS_PROXY or HTTP_PROXY is not a valid URL', {
+      hint: 'percent-encode the special characters in its password',
+    });
+  }
+}
+
+/** The SDK ignores the settings for a CA and for a proxy. */
+function agentsOf(sdk: typeof Sdk, proxy: string, tls: { ca?: Buffer }): object {
+  if (proxy === '') return { httpsAgent: new Agent({ keepAlive: true, ...tls }) };
+  const httpsAgent = new sdk.HttpsProxyAgent(proxy, tls);
+  const tunnel = httpsAgent.connect.bind(httpsAgent);
+  httpsAgent.connect = (request, options) => {
+    // A request has no socket until the proxy answers. Without this, that socket would keep the process alive.
+    const opening = new AbortController();
+    const destroy = request.destroy.bind(request);
+    request.destroy = (error) => {
+      if (!request.socket) opening.abort();
+      return destroy(error);
+    };
+    httpsAgent.connectOpts.signal = opening.signal;
+    // The options of the constructor apply only to the connection with the proxy.
+    return tunnel(request, { ...options, ...tls });
+  };
+  return { httpsAgent, httpAgent: new sdk.HttpProxyAgent(proxy, tls) };
+}
+
+/** An error of the SDK or of Node's sockets. */
+export interface S3Failure {
+  name?: string;
+  code?: string;
+  $metadata?: { httpStatusCode?: number };
+}
+
+const CREDENTIALS_HINT = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE';
+const ENDPOINT_HINT = 'check AWS_ENDPOINT_URL and the network, and try again';
+
+/** Known failures, by the error code of S3, of the SDK or of Node. */
+const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: string, hint: string]> = [
+  [/^(?:NoSuchKey|NotFound)$/, 'io.not-found', 'no such object', 'check the name; a folder ends in /'],
+  [/^NoSuchBucket$/, 'io.not-found', 'no such bucket', 'check the name and AWS_ENDPOINT_URL'],
+  [/^PreconditionFailed$/, 's3.changed', 'it was replaced during the download', 'try again'],
+  [/ExpiredToken|TokenRefreshRequired/, 'io.permission', 'the credentials have expired', 'renew them'],
+  [/^(?:Credentials|Token)ProviderError$/, 'io.permission', 'no credentials were found', CREDENTIALS_HINT],
+  [/^Invalid\w*(?:KeyId|Token)|^Signature/, 'io.permission', 'the credentials are wrong', CREDENTIALS_HINT],
+  [/^AccessDenied/, 'io.permission', 'access is denied', 'check the policy of the bucket; see docs/s3.md'],
+  [/CERT|SIGNATURE$/, 's3.failed', 'the certificate of the server is not trusted', 'set AWS_CA_BUNDLE'],
+  [/^(?:ECONNRESET|EPIPE)$/, 's3.failed', 'the connection was closed', ENDPOINT_HINT],
+  [
+    /^(?:ECONNREFUSED|E\w+UNREACH|ENOTFOUND|EAI_AGAIN)$/,
+    's3.failed',
+    'the server is unreachable',
+    ENDPOINT_HINT,
+  ],
+];
+
+/** Returns our error for a failure. `doing` is a verb and its object, such as `read s3://bucket/key`. */
+export function s3Error(error: unknown, doing: string, timeoutMs: number, signal?: AbortSignal): ToolError {
+  if (signal?.aborted) return new ToolError('interrupted', 'interrupted');
+  if (error instanceof ToolError) return error;
+  const { name = '', code: cause = name, $metadata } = error as S3Failure;
+  if (cause === 'TimeoutError' || cause === 'ETIMEDOUT') {
+    const message = `cannot ${doing}: the server was silent for ${formatDuration(timeoutMs)}`;
+    return new ToolError('s3.failed', message, { hint: 'try again, or raise --timeout' });
+  }
+  const [, code = 's3.failed', problem = 'the request failed', hint = ENDPOINT_HINT] =
+    FAILURES.find(([when]) => when.test(cause)) ?? [];
+  const status = $metadata?.httpStatusCode;
+  const details = [/^[A-Za-z_]{1,50}$/.test(cause) ? cause : [], status ? `HTTP ${status}` : []].flat();
+  return new ToolError(code, `cannot ${doing}: ${problem} (${details.join(', ')})`, { hint });
+}
+
+/** Sends requests, which the SDK retries on transient failures. Throws the result of {@link s3Error}. */
+export async function requestS3<T>(
+  doing: string,
+  context: Context,
+  send: (connection: S3Connection, options: { abortSignal?: AbortSignal }) => Promise<T>,
+): Promise<T> {
+  const { signal } = context;
+  const connection = await connectToS3(context);
+  try {
+    return await send(connection, signal ? { abortSignal: signal } : {});
+  } catch (error) {
+    throw s3Error(error, doing, connection.timeoutMs, signal);
+  }
+}

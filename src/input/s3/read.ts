@@ -1,0 +1,156 @@
+/** Lists and downloads objects. A download yields one version of an object in full, or throws an error of access. */
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { ToolError } from '../../errors.ts';
+import type { Context } from '../context.ts';
+import type { FolderEntry } from '../folder-entry.ts';
+import { connectToS3, requestS3, s3Error, type S3Failure } from './client.ts';
+import { parseS3Url } from './url.ts';
+
+/** Number of consecutive attempts without a new byte, after which a download fails. */
+const ATTEMPTS_MAX = 3;
+const RETRY_DELAY_MS = 100;
+const NOT_FOUND = 404;
+
+/** Returns the objects and prefixes directly below `url`, sorted by name. */
+export function listPrefix(url: string, context: Context): Promise<FolderEntry[]> {
+  const { Bucket, Key } = parseS3Url(url);
+  const Prefix = Key === '' || Key.endsWith('/') ? Key : `${Key}/`;
+  return requestS3(`list ${url}`, context, async ({ sdk, client }, options) => {
+    const entries: FolderEntry[] = [];
+    let ContinuationToken: string | undefined;
+    do {
+      const command = new sdk.ListObjectsV2Command({ Bucket, Prefix, Delimiter: '/', ContinuationToken });
+      const page = await client.send(command, options);
+      for (const { Prefix: key = '' } of page.CommonPrefixes ?? [])
+        entries.push({ name: key.slice(Prefix.length).replace(/(?<=.)\/$/, ''), isDirectory: true });
+      for (const { Key: key = '', Size: sizeBytes, LastModified: time } of page.Contents ?? [])
+        entries.push({
+          name: key.slice(Prefix.length),
+          isDirectory: false,
+          sizeBytes,
+          modifiedMs: time?.getTime(),
+        });
+      const next = page.NextContinuationToken;
+      if (page.IsTruncated !== false && (!next || next === ContinuationToken))
+        throw new ToolError('s3.failed', `cannot list ${url}: the server sent only a part of the list`);
+      ContinuationToken = page.IsTruncated === false ? undefined : next;
+    } while (ContinuationToken !== undefined);
+    // Some programs store a folder as an empty object whose key is the prefix.
+    return entries.filter(({ name }) => name !== '').sort((a, b) => (a.name < b.name ? -1 : 1));
+  });
+}
+
+/** Returns the size and time of an object, or undefined if it does not exist. */
+export async function statObject(url: string, context: Context): Promise<FolderEntry | undefined> {
+  const object = parseS3Url(url);
+  if (object.Key === '' || object.Key.endsWith('/')) return undefined;
+  return await requestS3(`read ${url}`, context, async ({ sdk, client }, options) => {
+    const head = await client
+      .send(new sdk.HeadObjectCommand(object), options)
+      .catch(async (error: S3Failure) => {
+        const status = error.$metadata?.httpStatusCode;
+        if (status === NOT_FOUND) return undefined;
+        if (status === undefined) throw error;
+        // The answer to HEAD has no body, so only a GET shows the reason.
+        const answer = await client.send(new sdk.GetObjectCommand(object), options);
+        (answer.Body as Readable).destroy();
+        return answer;
+      });
+    const name = object.Key.slice(object.Key.lastIndexOf('/') + 1);
+    return (
+      head && {
+        name,
+        isDirectory: false,
+        sizeBytes: head.ContentLength,
+        modifiedMs: head.LastModified?.getTime(),
+      }
+    );
+  });
+}
+
+interface Download {
+  body: Readable;
+  /** Offset of the first byte of the body. A server that ignores ranges starts at 0. */
+  offset: number;
+  sizeBytes: number;
+  etag: string | undefined;
+  /** Equal for two answers only if they are of the same object. */
+  version: string;
+}
+
+function startDownload(
+  url: string,
+  from: number,
+  first: Download | undefined,
+  context: Context,
+): Promise<Download> {
+  return requestS3(`read ${url}`, context, async ({ sdk, client }, options) => {
+    const resumed = first && { Range: `bytes=${from}-`, IfMatch: first.etag };
+    const answer = await client.send(new sdk.GetObjectCommand({ ...parseS3Url(url), ...resumed }), options);
+    const body = answer.Body as Readable;
+    const [, start = 0, size = answer.ContentLength] =
+      /(\d+)-\d+\/(\d+)/.exec(answer.ContentRange ?? '') ?? [];
+    const [offset, sizeBytes] = [Number(start), Number(size)];
+    const version = [answer.ETag || answer.LastModified?.getTime(), sizeBytes].join();
+    // Some servers ignore If-Match.
+    const isReplaced = first !== undefined && version !== first.version;
+    if (!isReplaced && offset <= from && sizeBytes >= 0)
+      return { body, offset, sizeBytes, etag: answer.ETag, version };
+    body.destroy();
+    throw isReplaced
+      ? { name: 'PreconditionFailed' }
+      : new ToolError('s3.failed', `cannot read ${url}: the answer has no length, or another range`);
+  }).catch((error: unknown) => {
+    if (!first || !(error instanceof ToolError) || error.code !== 'io.not-found') throw error;
+    throw new ToolError('s3.changed', `cannot read ${url}: it was removed during the download`);
+  });
+}
+
+/**
+ * Yields the bytes of an object, and resumes after a stalled or cut body. Throws `s3.` and `io.` errors, and
+ * `s3.changed` if the object does not have the size with which it was listed.
+ */
+export async function* readObject(
+  url: string,
+  context: Context,
+  listedBytes?: number,
+): AsyncGenerator<Uint8Array> {
+  const { signal } = context;
+  const { timeoutMs } = await connectToS3(context);
+  const pacer = new Pacer({ signal, progress: context.progress?.(`downloading ${url}`) });
+  let first: Download | undefined;
+  let doneBytes = 0;
+  for (let attempt = 1; ; attempt++) {
+    const download = await startDownload(url, doneBytes, first, context);
+    first ??= download;
+    if (first.sizeBytes !== (listedBytes ?? first.sizeBytes)) {
+      first.body.destroy();
+      throw new ToolError(
+        's3.changed',
+        `cannot read ${url}: it had ${listedBytes} bytes, and now has ${first.sizeBytes}`,
+      );
+    }
+    let { offset } = download;
+    let failure: unknown = { code: 'ECONNRESET' };
+    try {
+      for await (const chunk of download.body as AsyncIterable<Uint8Array>) {
+        offset += chunk.length;
+        if (offset <= doneBytes) continue;
+        const fresh = chunk.subarray(chunk.length - (offset - doneBytes));
+        doneBytes = offset;
+        attempt = 0;
+        yield fresh;
+        if (pacer.isDue()) await pacer.yieldIfDue(doneBytes, first.sizeBytes);
+      }
+    } catch (error) {
+      failure = error;
+    }
+    pacer.check();
+    if (doneBytes === first.sizeBytes) return;
+    if (attempt === ATTEMPTS_MAX) throw s3Error(failure, `read ${url} beyond byte ${doneBytes}`, timeoutMs);
+    context.log.info({ url, offset: doneBytes }, 'resuming the download');
+    await sleep(RETRY_DELAY_MS * attempt);
+  }
+}

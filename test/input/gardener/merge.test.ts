@@ -1,0 +1,270 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { plainContext } from '../../../src/input/context.ts';
+import { recover } from '../../../src/ops/recover.ts';
+import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
+import type { Until } from '../../../src/state/until.ts';
+import { buildDatabase, compactedAt, leaseRow, put, sealed, text } from '../../store/database-builder.ts';
+import { tarOf } from '../../support/archives.ts';
+import { changeValue } from '../../support/backup-series.ts';
+import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';
+import {
+  deltaOf,
+  EPOCH_SECONDS,
+  type Files,
+  gardenerName,
+  type TestEvent,
+  verifyAll,
+  writeFiles,
+} from '../../support/layouts.ts';
+import { scratch } from '../../support/scratch.ts';
+
+const context = plainContext();
+
+/** Revision N creates the key `kN`. */
+function eventAt(revision: number, value = 'payload'): TestEvent {
+  return {
+    key: text(`k${revision}`),
+    value: text(value),
+    createRevision: revision,
+    modRevision: revision,
+    version: 1,
+  };
+}
+
+const range = (first: number, last: number): number[] =>
+  Array.from({ length: last - first + 1 }, (_, i) => first + i);
+const recordsTo = (last: number) => range(2, last).map((main) => put(main, `k${main}`, { value: 'payload' }));
+
+function full(revision: number, change = (bytes: Buffer): Uint8Array => bytes): Files {
+  const bytes = Buffer.from(sealed(buildDatabase({ records: recordsTo(revision) })));
+  return { [gardenerName('Full', 0, revision, '.gz')]: gzipSync(change(bytes)) };
+}
+
+function compacted(revision: number): Files {
+  const buckets = { meta: compactedAt({ scheduled: revision, finished: revision }) };
+  return {
+    [gardenerName('Full', 0, revision)]: sealed(buildDatabase({ records: recordsTo(revision), buckets })),
+  };
+}
+
+function delta(first: number, last: number, events = range(first, last).map((one) => eventAt(one))): Files {
+  return { [gardenerName('Incr', first, last)]: deltaOf(events) };
+}
+
+const cut = (files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, bytes]) => [name, bytes.subarray(0, -9)]));
+const folderOf = (t: TestContext, ...files: Files[]): string =>
+  writeFiles(scratch(t), Object.assign({}, ...files));
+const at = (revision: number): Until => ({ timeMs: (EPOCH_SECONDS + revision) * 1000 + 500 });
+
+/** Moves the times in the names forward. */
+const later = (files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, bytes]) => [name.replace('-17724', '-17725'), bytes]));
+
+type Row = readonly [title: string, files: Files[], verify: string, recovered: string, until?: Until];
+const ROWS: readonly Row[] = [
+  ['overlapping deltas', [full(5), delta(4, 7), delta(6, 9), delta(10, 12)], 'good', 'CONSISTENT 12'],
+  ['a missing delta', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7'],
+  ['a missing first delta', [full(5), delta(10, 12)], 'damage', 'PARTIAL 5'],
+  ['a cut last delta', [full(5), delta(6, 7), cut(delta(8, 9))], 'damage', 'PARTIAL 7'],
+  ['a cut delta that another one covers', [full(5), cut(delta(6, 7)), delta(6, 9)], 'damage', 'CONSISTENT 9'],
+  ['a cut delta before the full backup', [cut(delta(3, 4)), full(5), delta(6, 9)], 'damage', 'CONSISTENT 9'],
+  ['a delta that ends before its name', [full(5), delta(6, 9, [eventAt(6)])], 'damage', 'PARTIAL 6'],
+  [
+    'deltas that differ',
+    [full(5), delta(6, 6), delta(6, 7, [eventAt(6, 'x'), eventAt(7)])],
+    'damage',
+    'PARTIAL 6',
+  ],
+  [
+    'a delta that differs from the full backup',
+    [full(5), delta(5, 6, [eventAt(5, 'x'), eventAt(6)])],
+    'damage',
+    'PARTIAL 5',
+  ],
+  [
+    'a delta of another history',
+    [full(5), delta(6, 7, [eventAt(6), { ...eventAt(7), key: text('k2') }])],
+    'damage',
+    'PARTIAL 6',
+  ],
+  ['a changed value in the only full backup', [full(5, changeValue), delta(6, 9)], 'damage', 'PARTIAL 9'],
+  [
+    'a damaged full backup that deltas replace',
+    [full(3), delta(4, 5), cut(full(5)), delta(6, 9)],
+    'damage',
+    'PARTIAL 9',
+  ],
+  ['a damaged full backup after a gap', [full(3), full(5, changeValue), delta(6, 9)], 'damage', 'PARTIAL 3'],
+  [
+    'an old delta in the place of a missing one',
+    [later(full(5)), delta(6, 7), later(delta(8, 9))],
+    'damage',
+    'PARTIAL 5',
+  ],
+  [
+    'the late result of a compaction job',
+    [later(compacted(5)), delta(6, 7), later(delta(8, 9))],
+    'good',
+    'CONSISTENT 9',
+  ],
+  [
+    'a restored cluster behind its old history',
+    [full(9), later(full(3)), later(delta(4, 5))],
+    'damage',
+    'PARTIAL 5',
+  ],
+  [
+    'an old delta that would fit a later full backup',
+    [full(3), delta(4, 6), later(full(5))],
+    'damage',
+    'PARTIAL 5',
+  ],
+  [
+    'old deltas beyond the backup of a restore',
+    [full(9), delta(4, 9), later(full(3))],
+    'damage',
+    'PARTIAL 3',
+  ],
+  [
+    'a restored cluster beyond its old history',
+    [delta(4, 4, [eventAt(4, 'old')]), later(full(3)), later(delta(4, 6))],
+    'good',
+    'CONSISTENT 6',
+  ],
+  [
+    'a time between a delta and the next full backup',
+    [full(3), delta(4, 5), full(8)],
+    'good',
+    'PARTIAL 5',
+    at(6),
+  ],
+  [
+    'a revision in a delta',
+    [full(3), delta(4, 6), full(8), delta(9, 12)],
+    'good',
+    'CONSISTENT 5',
+    { revision: 5 },
+  ],
+  [
+    'a revision that no delta has',
+    [full(3), delta(4, 6), full(8), delta(9, 12)],
+    'good',
+    'CONSISTENT 7',
+    { revision: 7 },
+  ],
+  [
+    'a revision before a gap',
+    [full(5), delta(6, 7), delta(10, 12)],
+    'damage',
+    'CONSISTENT 7',
+    { revision: 7 },
+  ],
+  ['a revision behind a gap', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7', { revision: 11 }],
+  ['a time in a delta', [full(3), delta(4, 6), full(8), delta(9, 12)], 'good', 'CONSISTENT 10', at(10)],
+  [
+    'a time before the newest full backup',
+    [full(3), delta(4, 6), full(8), delta(9, 12)],
+    'good',
+    'CONSISTENT 5',
+    at(5),
+  ],
+  ['a time behind a gap', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7', at(11)],
+];
+
+for (const [title, files, outcome, recovered, until] of ROWS) {
+  test(`${title}: ${recovered}`, async (t) => {
+    const folder = folderOf(t, ...files);
+    assert.equal((await verifyAll([folder])).outcome, outcome);
+    const output = join(scratch(t), 'out.db');
+    const { verdict, revision } = await recover([folder], { until, output }, context);
+    assert.equal(`${verdict} ${revision}`, recovered);
+    assert.equal((await verifySnapshot(output, {}, context)).facts.keys, revision - 1);
+    if (verdict !== 'PARTIAL') return;
+    const target = { dataDir: join(scratch(t), 'data') };
+    await assert.rejects(restoreSnapshot(folder, { target, until }, context), { name: 'CorruptError' });
+  });
+}
+
+test('writes the rows of a compacted cluster, and a row for each new lease', async (t) => {
+  const lease = 2n ** 62n + 1n;
+  const update = { ...eventAt(5, ''), key: text('k2'), createRevision: 2, version: 2, lease };
+  const folder = folderOf(
+    t,
+    full(4),
+    delta(5, 6, [update, { key: text('k3'), modRevision: 5 }, { key: text('k4'), modRevision: 6 }]),
+  );
+  const expected = buildDatabase({
+    records: [put(5, 'k2', { value: '', createRevision: 2, version: 2, lease })],
+    buckets: { meta: compactedAt({ scheduled: 6, finished: 6 }), lease: [leaseRow(lease, 3600)] },
+  });
+  const out = writeFiles(scratch(t), { expected });
+  const { origin } = await recover([folder], { output: join(out, 'found') }, context);
+  const differing = differingRows(
+    readDatabaseRows(join(out, 'found')),
+    readDatabaseRows(join(out, 'expected')),
+  );
+  assert.equal(differing.length, 1, 'only the origin record differs');
+  assert.match(origin!.changes.join(), /1 lease a TTL of 3600 s/);
+});
+
+test('reads the folder from its files and from an archive', async (t) => {
+  const files = { ...full(5), ...delta(6, 9) };
+  const folder = folderOf(t, files);
+  const paths = readdirSync(folder).map((name) => join(folder, name));
+  const archive = join(folderOf(t, { 'a.tar': tarOf(files) }), 'a.tar');
+  for (const operands of [paths, [archive]]) assert.equal((await recover(operands, {}, context)).revision, 9);
+  const { verdict, findings } = await verifySnapshot(paths[1]!, {}, context);
+  assert.equal(verdict, 'UNCHECKED');
+  assert.match(findings[0]!.message, /is a delta of gardener/);
+});
+
+test('rejects deltas without a full backup, and a time before the oldest one', async (t) => {
+  assert.equal((await verifyAll([folderOf(t, delta(6, 9))])).outcome, 'damage');
+  await assert.rejects(recover([folderOf(t, full(5), delta(6, 9))], { until: at(1) }, context), {
+    code: 'recover.until',
+  });
+});
+
+test('joins the subfolders of the first layout, from any folder above them', async (t) => {
+  const within = (name: string, files: Files): Files =>
+    Object.fromEntries(Object.entries(files).map(([file, bytes]) => [`v1/${name}/${file}`, bytes]));
+  const root = folderOf(
+    t,
+    within('Backup-1', { ...full(3), ...delta(4, 6) }),
+    within('Backup-2', { ...full(8), ...delta(9, 12) }),
+  );
+  for (const folder of [root, join(root, 'v1')]) {
+    assert.equal((await verifyAll([folder])).counts.good, 2);
+    assert.equal((await recover([folder], { until: at(5) }, context)).revision, 5);
+    const target = { dataDir: join(scratch(t), 'data') };
+    assert.equal((await restoreSnapshot(folder, { target }, context)).origin?.revision, 12);
+  }
+});
+
+test('refuses to combine deltas with another input, which the audit could not compare with them', async (t) => {
+  const other = join(folderOf(t, { 'a.db': sealed(buildDatabase({ records: recordsTo(9) })) }), 'a.db');
+  await assert.rejects(recover([folderOf(t, full(5), delta(6, 9)), other], {}, context), {
+    code: 'delta.alone',
+  });
+});
+
+test('reads a delta with any suffix, and names the entries that a restore does not read', async (t) => {
+  const others = {
+    'Incr-8-9-1772442009/0001': Buffer.alloc(1),
+    'Incr-6-7-1772442007.packed': deltaOf([eventAt(6), eventAt(7)]),
+  };
+  const notices: string[] = [];
+  const noticing = plainContext({ notice: (line) => notices.push(line) });
+  const target = { dataDir: join(scratch(t), 'data') };
+  assert.equal(
+    (await restoreSnapshot(folderOf(t, full(5), others), { target }, noticing)).origin?.revision,
+    7,
+  );
+  assert.match(notices.join(), /Incr-8-9-1772442009 is not read/);
+});

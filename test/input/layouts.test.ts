@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { readdirSync, rmSync, utimesSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { plainContext } from '../../src/input/context.ts';
+import { defragment } from '../../src/ops/maintenance/defrag.ts';
+import { recover } from '../../src/ops/recover.ts';
+import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
+import { plantMember } from '../check/directories.ts';
+import { readFixture, unpacked } from '../support/fixtures.ts';
+import { type Files, IDENTITY, LAYOUTS, verifyAll, writeFiles } from '../support/layouts.ts';
+import { S3Stub } from '../support/s3-stub.ts';
+import { scratch } from '../support/scratch.ts';
+import { unchanged } from '../support/unchanged.ts';
+
+const BACKUP = readFixture('snap/snap-3.6.db');
+const context = plainContext({ identities: [IDENTITY] });
+
+const PLACES: Record<string, (t: TestContext, files: Files) => Promise<string>> = {
+  directory: async (t, files) => writeFiles(scratch(t), files),
+  async bucket(t, files) {
+    const stub = await S3Stub.start(t);
+    for (const [name, content] of Object.entries(files))
+      stub.objects.set(`etcd/${name}`, Buffer.from(content));
+    return 's3://bucket/etcd';
+  },
+};
+
+for (const [writer, filesOf] of Object.entries(LAYOUTS)) {
+  for (const [place, store] of Object.entries(PLACES)) {
+    test(`verifies and recovers the backups of ${writer} in a ${place}`, async (t) => {
+      const folder = await store(t, { ...(await filesOf(BACKUP, 1)), ...(await filesOf(BACKUP, 2)) });
+      const { outcome, counts } = await verifyAll([folder]);
+      assert.deepEqual([outcome, counts.good], ['good', 2]);
+      // A prefix that was not listed may hold anything.
+      const exclude = place === 'bucket' ? ['control'] : [];
+      assert.equal((await recover([folder], { exclude }, context)).verdict, 'CONSISTENT');
+    });
+
+    test(`names a zeroed backup of ${writer} in a ${place}`, async (t) => {
+      const zeroed = await filesOf(Buffer.alloc(BACKUP.length), 1);
+      const folder = await store(t, { ...zeroed, ...(await filesOf(BACKUP, 2)) });
+      const { outcome, backups } = await verifyAll([folder]);
+      assert.equal(outcome, 'damage');
+      assert.deepEqual(
+        backups.map(({ state }) => state),
+        ['damaged', 'good'],
+      );
+      assert.equal(backups[0]!.path, `${folder}/${Object.keys(zeroed)[0]}`);
+    });
+  }
+}
+
+test('fails for a file that is not a backup, unless it is excluded', async (t) => {
+  const folder = writeFiles(scratch(t), {
+    ...(await LAYOUTS['kOps']!(BACKUP, 1)),
+    notes: Buffer.from('text'),
+  });
+  assert.equal((await verifyAll([folder])).outcome, 'failed');
+  assert.equal((await verifyAll([folder], { exclude: ['no*'] })).outcome, 'good');
+  assert.equal((await verifyAll([folder], { exclude: ['notes', '*/*.gz'] })).counts.missing, 1);
+});
+
+for (const writer of ['kOps', 'Kubespray']) {
+  test(`fails for a folder of ${writer} that lacks its backup`, async (t) => {
+    const lost = await LAYOUTS[writer]!(BACKUP, 1);
+    const folder = writeFiles(scratch(t), { ...lost, ...(await LAYOUTS[writer]!(BACKUP, 2)) });
+    rmSync(join(folder, Object.keys(lost)[0]!));
+    const { outcome, counts } = await verifyAll([folder]);
+    assert.deepEqual([outcome, counts.good], ['failed', 1]);
+  });
+}
+
+test('skips companions among the files that a shell has expanded', async (t) => {
+  const files = await LAYOUTS['OpenShift']!(BACKUP, 1);
+  const folder = writeFiles(scratch(t), files);
+  const paths = Object.keys(files).map((name) => join(folder, name));
+  assert.equal((await recover(paths, {}, context)).verdict, 'CONSISTENT');
+  assert.equal((await verifyAll(paths.slice(1))).outcome, 'failed');
+});
+
+test('keeps only the newest backups by their time', async (t) => {
+  const folder = writeFiles(scratch(t), { a: BACKUP, b: Buffer.alloc(0), c: BACKUP });
+  utimesSync(join(folder, 'b'), 1, 1);
+  const { backups } = await verifyAll([folder], { newest: 2 });
+  assert.deepEqual(backups.map(({ path }) => basename(path)).sort(), ['a', 'c']);
+});
+
+for (const name of ['young', 'old']) {
+  test(`reads the v3 backup in Kubespray's folder ${name}, and never its v2 backup`, async () => {
+    const folder = unpacked('wrappers/kubespray.tar.gz', name);
+    const operands = readdirSync(folder).map((one) => join(folder, one));
+    assert.equal((await snapshotStatus(folder, context)).revision, 31);
+    for (const paths of [[folder], operands]) {
+      const { verdict, revision } = await recover(paths, {}, context);
+      assert.deepEqual([verdict, revision], ['CONSISTENT', 31]);
+    }
+    await assert.rejects(recover([join(folder, 'member')], {}, context), /is a v2 backup/);
+    assert.equal((await verifyAll([join(folder, 'member')])).counts.unchecked, 1);
+  });
+}
+
+test('takes a data directory with a snapshot.db for a member', async (t) => {
+  const folder = writeFiles(scratch(t), { 'snapshot.db': BACKUP });
+  plantMember(folder);
+  assert.equal((await verifyAll([folder])).backups[0]!.kind, 'data directory');
+});
+
+test('defrag in place does not take the backup in a folder for a member', async (t) => {
+  const files = await LAYOUTS['Kubespray']!(BACKUP, 1);
+  const backup = join(writeFiles(scratch(t), files), Object.keys(files)[0]!);
+  rmSync(join(backup, '../member'), { recursive: true });
+  const run = (): Promise<unknown> => defragment({ dataDir: dirname(backup) }, { timeoutMs: 1000 }, context);
+  await unchanged(backup, () => assert.rejects(run, { code: 'io.not-found' }));
+});
+
+test('checks the backup in a dated copy of a data directory', async (t) => {
+  const folder = writeFiles(scratch(t), { 'etcd-2026-03-02_09:00:00/snapshot.db': Buffer.alloc(0) });
+  plantMember(join(folder, 'etcd-2026-03-02_09:00:00'));
+  assert.equal(basename((await verifyAll([folder])).backups[0]!.path), 'snapshot.db');
+});
+
+test('does not count a file from the future among the newest', async (t) => {
+  const folder = writeFiles(scratch(t), { future: BACKUP, new: Buffer.alloc(0) });
+  utimesSync(join(folder, 'future'), 2 ** 32, 2 ** 32);
+  assert.equal((await verifyAll([folder], { newest: 1 })).outcome, 'damage');
+});
+
+test('does not quote a secret from a text file', async (t) => {
+  const texts = [
+    IDENTITY,
+    'ETCDCTL_PASSWORD=hunter2 and more',
+    'user: root\npassword: hunter2',
+    'PW=hunter2, and more',
+  ];
+  const folder = writeFiles(
+    scratch(t),
+    Object.fromEntries(texts.map((text, i) => [`f${i}`, Buffer.from(text)])),
+  );
+  assert.doesNotMatch(JSON.stringify(await verifyAll([folder])), /hunter|KEY-1/);
+});
