@@ -1,178 +1,162 @@
 /**
- * `drill`: rehearses a recovery from a real backup in a new directory. It verifies the backup, checks that a damaged
- * copy is detected, and restores three members. It then verifies, defragments and hashes each member.
+ * `drill`: shows that a backup comes up. It restores the backup as one member on loopback, starts a server on it, and
+ * compares the keys that the server returns with the stored ones. The member has a new cluster id and no peers.
  */
-import { copyFileSync, existsSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { pathArgument } from '../bytes/text/shell.ts';
-import type { VerifyReport } from '../check/report.ts';
-import { CorruptError, describeWhere, RefusedError, ToolError } from '../errors.ts';
-import { formatId } from '../format/ids.ts';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { onDispose } from '../bytes/closing.ts';
+import { removeTree } from '../bytes/disk/staging.ts';
+import { plural } from '../bytes/text/humanize.ts';
+import { ownCommand } from '../bytes/work/embedded.ts';
+import { withClient } from '../client/with-client.ts';
+import { CorruptError, ToolError } from '../errors.ts';
+import { alarmName } from '../format/proto/rpcpb.ts';
+import {
+  type ListedBackup,
+  listBackups,
+  type ListOptions,
+  newestBackupOf,
+  noBackupError,
+} from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
-import { openInput, type OpenedInput } from '../input/input.ts';
-import { openDatabase } from '../store/database.ts';
-import { hashKV, hashOpened } from './inspect/hashkv.ts';
-import { defragment } from './maintenance/defrag.ts';
-import { restoreOpened } from './snapshot/restore.ts';
-import { verifyOpened, verifySnapshot } from './snapshot/verify.ts';
+import { ScratchDirectory } from '../input/scratch-directory.ts';
+import { memberDatabaseOf } from '../member/paths.ts';
+import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
+import { freeUrls, startDrillServer } from './drill/server.ts';
+import { assertAbsent, assertOutside } from './output-path.ts';
+import { type RestoreOptions, restoreSnapshot } from './snapshot/restore.ts';
 
-/** The three members that a drill restores. No server is started on these URLs. */
-export const DRILL_CLUSTER = [
-  'a=http://127.0.0.1:12380',
-  'b=http://127.0.0.1:22380',
-  'c=http://127.0.0.1:32380',
-];
-const DRILL_TOKEN = 'etcdkit-drill';
+const MEMBER_NAME = 'drill';
+const START_TIMEOUT_MS = 600_000;
+/** etcd's default. A larger database gets a larger quota, as it had in its cluster. */
+const QUOTA_BYTES_MIN = 2 * 2 ** 30;
 
-/** A completed step and its outcome. */
-export interface DrillStep {
-  what: string;
-  outcome: string;
-  tookMs: number;
+export interface DrillOptions
+  extends
+    Pick<ListOptions, 'exclude'>,
+    Pick<RestoreOptions, 'until' | 'keepsTail' | 'acceptsLoss' | 'isHashCheckSkipped' | 'targetVersion'> {
+  /** Path of an etcd program. Defaults to the bundled server. */
+  etcd?: string | undefined;
+  /** Keeps the restored data directory at this path, which must not exist. Its authentication is off. */
+  output?: string | undefined;
+  /** Time for the server to answer, in milliseconds, or 0 for no limit. Defaults to ten minutes. */
+  startTimeoutMs?: number | undefined;
 }
 
 export interface DrillReport {
-  directory: string;
-  steps: DrillStep[];
+  /** The backup that was restored. For a folder of backups, it is the newest. */
+  path: string;
+  /** The server and its version, such as `etcd 3.6.5`. */
+  server: string;
+  revision: number;
+  keyCount: number;
+  /** SHA-256 of the keys in hex, which is equal for the database and the server. */
+  hash: string;
+  /** Names of the alarms that are active in the restored cluster. */
+  alarms: string[];
+  /** Whether `acceptsLoss` was needed, or the input is itself a partial recovery. */
+  isLossy: boolean;
+  /** How the input was derived, and what it lacks. */
+  notes: string[];
+  output: string | undefined;
+  /** Time to fetch, check and restore the input. With `startMs`, it is the time of a recovery. */
+  restoreMs: number;
+  /** Time until the server answered. */
+  startMs: number;
+  readMs: number;
 }
 
-interface DrillOptions {
-  /** Working directory. It must not exist yet. */
-  directory: string;
-  onStep?: (step: DrillStep) => void;
-}
-
-/** Runs the drill on the backup at `path`. Throws at the first step that fails. */
-export async function drill(path: string, options: DrillOptions, context: Context): Promise<DrillReport> {
-  using input = await openInput(path, {}, context);
-  return await input.withDisplayPaths(runSteps(input, options));
-}
-
-async function runSteps(input: OpenedInput, options: DrillOptions): Promise<DrillReport> {
-  const { context } = input;
-  const { directory, onStep } = options;
-  if (existsSync(directory)) {
-    throw new RefusedError('restore.target-exists', `${directory} exists`, {
-      hint: 'choose a directory that does not exist yet',
-    });
+/** Runs the drill. Throws the errors of `restoreSnapshot`, and `drill.failed`. The input is not changed. */
+export async function drill(operand: string, options: DrillOptions, context: Context): Promise<DrillReport> {
+  const { output, etcd, startTimeoutMs = START_TIMEOUT_MS } = options;
+  const { signal } = context;
+  if (output !== undefined) {
+    assertAbsent(output);
+    assertOutside(output, operand);
   }
-  context.disk.makeDirectory(directory, 0o700);
-  const steps: DrillStep[] = [];
-  const step = async <T>(what: string, run: () => Promise<{ outcome: string; value: T }>): Promise<T> => {
-    const began = performance.now();
-    const { outcome, value } = await run();
-    const done = { what, outcome, tookMs: performance.now() - began };
-    steps.push(done);
-    onStep?.(done);
-    return value;
-  };
+  const { path, parts } = await chooseBackup(operand, options, context);
+  const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
+  using _ = onDispose(() => scratch?.remove());
+  const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
+  const { clientUrl, peerUrl } = await freeUrls();
+  const initialCluster = `${MEMBER_NAME}=${peerUrl}`;
 
-  await step(`verify ${basename(input.name)}`, async () => ({
-    outcome: describeGood(await verifyOpened(input)),
-    value: undefined,
-  }));
-  await step('flip one bit in a copy, verify it', async () => ({
-    outcome: await damageAndFind(input.database, directory, context),
-    value: undefined,
-  }));
-  const hash = await step('hashkv of the backup', async () => {
-    const report = await hashOpened(input, { revision: 0 });
-    return { outcome: `${report.hash} at revision ${report.hashRevision}`, value: report };
-  });
-  const members = await step('restore into three members', async () => {
-    const report = await restoreOpened(input, {
-      target: { allMembers: directory },
-      initialCluster: DRILL_CLUSTER.join(','),
-      token: DRILL_TOKEN,
-      // The hash is compared at the revision of the backup, which a bump would compact.
-      bump: 0,
-    });
-    const dirs = report.members.map(({ dataDir }) => dataDir).filter((dir) => dir !== undefined);
-    return {
-      outcome: `cluster ${formatId(report.clusterId)}: ${dirs.map((dir) => basename(dir)).join(', ')}`,
-      value: dirs,
-    };
-  });
-  for (const member of members) {
-    const name = basename(member);
-    await step(`verify ${name}`, async () => ({
-      outcome: describeGood(await verifySnapshot(member, {}, context)),
-      value: undefined,
-    }));
-    await step(`defrag ${name}`, async () => {
-      const report = await defragment({ dataDir: member }, { timeoutMs: 1000 }, context);
-      return {
-        outcome: `${report.sizeBeforeBytes} → ${report.sizeAfterBytes} bytes, ${report.recordCount} records`,
-        value: undefined,
-      };
-    });
-    await step(`hashkv ${name}`, async () => {
-      const report = await hashKV(member, { revision: hash.hashRevision }, context);
-      if (report.hash !== hash.hash) {
-        throw new ToolError(
-          'unexpected',
-          `hashkv of ${name} is ${report.hash}, but the backup's is ${hash.hash}`,
-        );
-      }
-      return { outcome: `${report.hash}, matches the backup`, value: undefined };
-    });
-  }
-  return { directory, steps };
-}
-
-function describeGood({ path, verdict, damageCount, findings, totalBytes }: VerifyReport): string {
-  if (verdict === 'GOOD') return `GOOD, ${totalBytes} bytes accounted for`;
-  if (verdict === 'GOOD with notes') return `GOOD with notes, ${totalBytes} bytes accounted for`;
-  const first = findings[0];
-  throw new (verdict === 'DAMAGED' ? CorruptError : ToolError)(
-    first?.code ?? 'unexpected',
-    `${path} is ${verdict} (${damageCount} findings): ${first?.message ?? ''}`,
-    {
-      hint: `etcdkit snapshot verify ${pathArgument(path)}`,
+  const target = { name: MEMBER_NAME, dataDir, peerUrls: peerUrl };
+  const restoring = { ...options, parts, target, initialCluster, bump: 0, disablesAuth: true };
+  const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context)).catch(
+    (error: unknown) => {
+      // As for `verify`, an empty backup is damage. `restore` follows etcdutl.
+      const isEmpty = error instanceof ToolError && error.code === 'kind.empty';
+      throw isEmpty ? new CorruptError(error.code, error.message, error) : error;
     },
   );
-}
+  using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
+  const database = memberDatabaseOf(join(dataDir, 'member'));
+  const stored = await hashStoredKeys(database, context);
 
-/**
- * Copies the backup and damages the copy by flipping the lowest bit of a revision in the middle of a leaf. Returns the
- * finding that `verify` reports for the copy.
- */
-async function damageAndFind(path: string, directory: string, context: Context): Promise<string> {
-  const offset = offsetOfRevision(path);
-  const copy = join(directory, 'one-bit-flipped.db');
-  copyFileSync(path, copy);
-  const fd = context.disk.openForUpdate(copy);
-  try {
-    context.disk.write(fd, Uint8Array.of(byteAt(path, offset) ^ 1), offset);
-  } finally {
-    context.disk.close(fd);
+  const flags = {
+    name: MEMBER_NAME,
+    'data-dir': dataDir,
+    'listen-client-urls': clientUrl,
+    'advertise-client-urls': clientUrl,
+    'listen-peer-urls': peerUrl,
+    'initial-advertise-peer-urls': peerUrl,
+    'initial-cluster': initialCluster,
+    'quota-backend-bytes': Math.max(QUOTA_BYTES_MIN, 2 * statSync(database).size),
+  };
+  const program = etcd === undefined ? [...ownCommand(), 'serve'] : [etcd];
+  const command = [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
+  const label = etcd ?? 'the bundled server';
+  const starting = {
+    command,
+    label,
+    clientUrl,
+    clusterId: restored.clusterId,
+    timeoutMs: startTimeoutMs,
+    signal,
+  };
+  const [started, startMs] = await timed(() => startDrillServer(starting));
+  await using server = started;
+
+  const read = withClient({ endpoint: clientUrl }, signal, async (client) => ({
+    ...(await hashServedKeys(client, stored, context)),
+    alarms: (await client.call('Alarm', {})).alarms.map(({ alarm }) => alarmName(alarm)),
+  }));
+  const [served, readMs] = await timed(() => read).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || error.code !== 'rpc.status') throw error;
+    throw server.explain(`failed while its keys were read (${error.message})`);
+  });
+  if (served.hash !== stored.hash) {
+    const counts = `${plural(served.keyCount, 'key')}, and the backup has ${stored.keyCount}`;
+    throw new ToolError('drill.failed', `${label} serves other data than ${path}: it has ${counts}`);
   }
-  const report = await verifySnapshot(copy, {}, context);
-  const found = report.findings.find((finding) => finding.where.page !== undefined);
-  if (report.verdict !== 'DAMAGED' || !found) {
-    throw new ToolError(
-      'unexpected',
-      `bit 0 of byte ${offset} was flipped, but verify reports ${report.verdict}`,
-    );
-  }
-  const { file: _, ...where } = found.where;
-  return `DAMAGED: ${found.message} [${describeWhere(where)}]`;
+  const { origin, verdict } = restored;
+  return {
+    ...served,
+    path,
+    server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
+    alarms: [...new Set(served.alarms)],
+    isLossy: verdict === 'PARTIAL' || origin?.isLossy === true,
+    notes: origin?.changes ?? [],
+    output,
+    restoreMs,
+    startMs,
+    readMs,
+  };
 }
 
-function byteAt(path: string, offset: number): number {
-  using database = openDatabase(path);
-  const byte = new Uint8Array(1);
-  database.source.readInto(offset, byte);
-  return byte[0]!;
+async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: number]> {
+  const began = performance.now();
+  return [await run(), performance.now() - began];
 }
 
-/** Returns the file offset of the last byte of a main revision. */
-function offsetOfRevision(path: string): number {
-  using database = openDatabase(path);
-  const { bolt } = database;
-  const bucket = bolt.bucket('key');
-  const leaf = bucket && bolt.leaves(bucket).next();
-  if (!leaf || leaf.count === 0)
-    throw new ToolError('schema.bucket', `${path} holds no keys to rehearse with`);
-  return leaf.fileOffset(leaf.keyStart(leaf.count >> 1) + 7);
+/** Returns the newest backup of a folder, because a recovery would use that one. */
+async function chooseBackup(operand: string, options: ListOptions, context: Context): Promise<ListedBackup> {
+  const list = await listBackups(operand, options, context);
+  if (list.error) throw list.error;
+  const newest = list.isFolder ? (newestBackupOf(list) ?? list.backups.at(-1)) : undefined;
+  if (newest && list.backups.length > 1)
+    context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
+  if (list.isFolder && !newest) throw noBackupError(list);
+  return newest ?? { path: operand };
 }

@@ -2,6 +2,7 @@
  * Server configuration: etcd's settings for one member. The CLI reads the values from flags, the environment and a
  * file. The checks follow etcd v3.6 server/embed/config.go `Validate`, in the same order and with the same messages.
  */
+import type { Context } from '../input/context.ts';
 import type { Disk } from '../bytes/disk/disk.ts';
 import { UsageError } from '../errors.ts';
 import { addressOf } from '../format/urls.ts';
@@ -32,6 +33,10 @@ export type Target =
       revision: number | undefined;
       /** Point to serve, instead of `revision`. */
       until?: Until | undefined;
+      /** Secret keys of age, if the input is encrypted. */
+      identities?: Context['identities'];
+      /** Longest silence of an S3 server in milliseconds. */
+      networkTimeoutMs?: Context['networkTimeoutMs'];
       /** Whether writes go to a temporary overlay. */
       isScratch: boolean;
       /** Whether every caller is treated as root. */

@@ -1,76 +1,86 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
+import { ownCommand } from '../../src/bytes/work/embedded.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { drill, DRILL_CLUSTER, type DrillStep } from '../../src/ops/drill.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
-import { buildDatabase, put, sealed } from '../store/database-builder.ts';
+import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
+import { drill } from '../../src/ops/drill.ts';
+import { buildDatabase, put, sealed, text } from '../store/database-builder.ts';
+import { changeValue, writeBackup } from '../support/backup-series.ts';
 import { fixture } from '../support/fixtures.ts';
+import { writeFiles } from '../support/layouts.ts';
+import { setVariables } from '../support/s3-stub.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
 
 const context = plainContext();
+const BACKUP = fixture('snap/snap-3.6.db');
 
-test('verifies, damages, restores, defragments and hashes a backup', async (t) => {
-  const path = fixture('snap/snap-3.6.db');
-  const directory = join(scratch(t), 'drill');
-  const told: DrillStep[] = [];
-  const report = await unchanged(path, () =>
-    drill(path, { directory, onStep: (step) => told.push(step) }, context),
+function scriptOf(t: TestContext, body: string): string {
+  const path = join(scratch(t), 'etcd');
+  writeFileSync(path, `#!/bin/sh\n${body}\n`);
+  chmodSync(path, 0o755);
+  return path;
+}
+
+test('serves the newest backup of a folder with authentication off, whatever the variables of etcd say', async (t) => {
+  const records = [put(2, 'a'), put(3, 'b', { value: '' })];
+  const backup = sealed(
+    buildDatabase({ records, buckets: { auth: [[text('authEnabled'), Uint8Array.of(1)]] } }),
   );
-
-  assert.equal(report.directory, directory);
-  assert.deepEqual(told, report.steps);
-  const outcomes = new Map(report.steps.map(({ what, outcome }) => [what, outcome]));
-  assert.equal(outcomes.get('verify snap-3.6.db'), 'GOOD, 40992 bytes accounted for');
-  assert.match(outcomes.get('flip one bit in a copy, verify it')!, /^DAMAGED: .*\[page \d+, .*offset \d+\]$/);
-  assert.equal(outcomes.get('hashkv of the backup'), '339503442 at revision 19');
-  const names = DRILL_CLUSTER.map((member) => member.split('=')[0]!);
-  for (const name of names) {
-    assert.match(outcomes.get(`verify ${name}.etcd`)!, /^GOOD, \d+ bytes accounted for$/);
-    assert.match(outcomes.get(`defrag ${name}.etcd`)!, /^\d+ → \d+ bytes, \d+ records$/);
-    assert.equal(outcomes.get(`hashkv ${name}.etcd`), '339503442, matches the backup');
-  }
-  assert.ok(report.steps.every(({ tookMs }) => tookMs >= 0));
-
-  const members = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  assert.equal(members.length, 3);
-  for (const { name } of members) {
-    const { damageCount, kind } = await verifySnapshot(join(directory, name), {}, context);
-    assert.deepEqual([damageCount, kind], [0, 'data directory']);
-  }
+  const folder = writeFiles(scratch(t), { 'a.db': backup, 'b.db': Buffer.alloc(0) });
+  utimesSync(join(folder, 'b.db'), 1, 1);
+  const [wal, output] = [scratch(t), join(scratch(t), 'kept')];
+  setVariables(t, { ETCD_WAL_DIR: wal });
+  const report = await unchanged(join(folder, 'a.db'), () => drill(folder, { output }, context));
+  assert.deepEqual([report.path, report.revision, report.keyCount], [join(folder, 'a.db'), 3, 2]);
+  assert.equal(readDatabaseSchema(join(output, 'member/snap/db')).isAuthEnabled, false);
+  assert.deepEqual(readdirSync(wal), []);
 });
 
-test('refuses an existing directory', async (t) => {
-  const directory = join(scratch(t), 'drill');
-  mkdirSync(directory);
-  await assert.rejects(drill(fixture('snap/snap-3.6.db'), { directory }, context), {
-    code: 'restore.target-exists',
+test('fails if the server returns another value', async (t) => {
+  const path = join(scratch(t), 'a.db');
+  writeBackup(path, { revision: 3, ageHours: 0 });
+  const change = `sed -i s/payload/changed/ "\${2#*=}/member/snap/db"`;
+  const etcd = scriptOf(t, `${change}\nexec ${ownCommand().join(' ')} serve "$@"`);
+  await assert.rejects(drill(path, { etcd }, context), {
+    code: 'drill.failed',
+    message: /serves other data/,
   });
-  assert.deepEqual(readdirSync(directory), []);
 });
 
-test('fails at the first step for a damaged backup', async (t) => {
-  const root = scratch(t);
-  const path = join(root, 'bad.db');
-  writeFileSync(path, sealed(buildDatabase({ records: [put(2, 'a', { modRevision: 3 })] })));
-  const steps: DrillStep[] = [];
-  const run = drill(path, { directory: join(root, 'drill'), onStep: (step) => steps.push(step) }, context);
-  await assert.rejects(run, {
-    code: 'mvcc.mod-revision',
-    message: /DAMAGED \(1 findings\)/,
-    hint: `etcdkit snapshot verify ${path}`,
-  });
-  assert.deepEqual(steps, []);
-  assert.ok(!existsSync(join(root, 'drill', 'a')));
+test('reports why the server exited, and removes the member', async (t) => {
+  const log = join(scratch(t), 'flag');
+  const etcd = scriptOf(
+    t,
+    `echo "$2" >${log}; echo '{"level":"fatal","msg":"no","error":"too new"}' >&2; echo last; exit 2`,
+  );
+  await assert.rejects(drill(BACKUP, { etcd }, context), { message: `${etcd} exited with 2: no: too new` });
+  assert.equal(existsSync(readFileSync(log, 'utf8').trim().replace('--data-dir=', '')), false);
 });
 
-test('rejects a backup without keys', async (t) => {
-  const root = scratch(t);
-  const path = join(root, 'empty.db');
-  writeFileSync(path, sealed(buildDatabase()));
-  await assert.rejects(drill(path, { directory: join(root, 'drill') }, context), {
-    message: /holds no keys to rehearse with/,
+test('stops a server that does not answer', async (t) => {
+  const options = { etcd: scriptOf(t, 'exec sleep 1000'), startTimeoutMs: 1 };
+  await assert.rejects(drill(BACKUP, options, context), { message: /did not answer/ });
+});
+
+test('stops a server that a script has started', async (t) => {
+  const fifo = join(scratch(t), 'fifo');
+  execFileSync('mkfifo', [fifo]);
+  const etcd = scriptOf(t, `${ownCommand().join(' ')} serve "$@" 3>${fifo} &\nwait`);
+  // The read ends when the server has closed its end of the pipe.
+  await Promise.all([readFile(fifo), drill(BACKUP, { etcd }, context)]);
+});
+
+test('rejects a missing program, a damaged backup and an existing directory', async (t) => {
+  const path = join(scratch(t), 'a.db');
+  writeBackup(path, { revision: 3, ageHours: 0, damage: changeValue });
+  await assert.rejects(drill(BACKUP, { etcd: `${path}.absent` }, context), {
+    message: /cannot be run \(ENOENT\)/,
   });
+  await assert.rejects(drill(path, {}, context), { code: 'backup.digest' });
+  await assert.rejects(drill(BACKUP, { output: scratch(t) }, context), { code: 'restore.target-exists' });
 });

@@ -1,69 +1,111 @@
 /** The `drill` command. */
-import type { DrillReport, DrillStep } from '../../ops/drill.ts';
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import type { DrillReport } from '../../ops/drill.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
+import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
-import { choosePrinter } from '../print/printer.ts';
-import type { Report } from '../print/report.ts';
+import { choosePrinter, formatOf } from '../print/printer.ts';
+import type { ReportEntry } from '../print/report.ts';
+import { reportLine } from '../print/verify.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
+import { parseTargetVersion } from '../target-version.ts';
+import { readUntil } from '../until.ts';
 
 const FLAGS = {
-  output: SHARED_FLAGS.output,
+  etcd: { kind: 'text', text: 'Start this etcd program instead of the bundled server' },
+  output: { ...SHARED_FLAGS.output, text: 'Keep the restored data directory at this new path' },
+  'start-timeout': { kind: 'duration', default: '10m', text: 'Wait this long for the server to answer' },
+  exclude: SHARED_FLAGS.exclude,
+  until: SHARED_FLAGS.until,
+  'target-version': SHARED_FLAGS['target-version'],
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  'accept-loss': SHARED_FLAGS['accept-loss'],
+  'skip-hash-check': SHARED_FLAGS['skip-hash-check'],
 } as const satisfies Flags;
 
 export const drill = defineCommand({
   name: 'drill',
-  summary: 'Rehearse a recovery from a backup in a separate directory',
+  summary: 'Restore a backup, start a server on it, and read every key',
   detail:
-    'Verifies the backup, checks that a flipped bit in a copy is detected, and restores three members. Then verifies, defragments and hashes each member. Starts no server and does not change the backup.',
-  operands: { usage: '<file>', min: 1, max: 1, upstream: 'own' },
+    'Restores the input as one member on loopback, without a revision bump and with authentication off. Starts a server on it, reads every key through the API, and compares their hash with that of the stored keys. Prints the time that the recovery took. Of a folder of backups, the newest is used. The member is written to TMPDIR and removed, unless -o is given. The input is not changed. While the server runs, every user of this host can read its keys.',
+  operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [
-    ['drill backup.db', 'use a new directory named after the current time'],
-    ['drill backup.db -o rehearsal', 'use the given directory'],
+    ['drill backup.db', 'use the bundled server'],
+    [
+      'drill s3://backups/etcd/ --etcd /usr/local/bin/etcd',
+      'start real etcd on the newest backup in a bucket',
+    ],
+    ['drill backup.db -o drill.etcd', 'keep the data directory'],
   ],
   run,
 });
 
-const WHAT_WIDTH = 34;
-const TIME_WIDTH = 6;
-
-async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
+  const { flags } = call;
   const print = choosePrinter(call);
-  const isText = call.flags['write-out'] === 'simple';
-  const directory = call.flags.output ?? `drill-${timestamp(new Date())}`;
-  const context = await call.context();
-  const onStep = (step: DrillStep): void => {
-    if (isText) writeReport(stepLine(step));
+  const options = {
+    etcd: flags.etcd,
+    output: flags.output,
+    startTimeoutMs: flags['start-timeout'],
+    exclude: flags.exclude,
+    until: readUntil(flags),
+    targetVersion: parseTargetVersion(flags['target-version']),
+    keepsTail: flags['keep-tail'],
+    acceptsLoss: flags['accept-loss'],
+    isHashCheckSkipped: flags['skip-hash-check'],
   };
   const { drill: runDrill } = await import('../../ops/drill.ts');
-  const report = await runDrill(call.operands[0]!, { directory, onStep }, context);
-  if (isText) writeReport(closingLines(report));
-  else print(describeDrill(report));
+  const report = await runDrill(call.operands[0]!, options, await call.context());
+  if (formatOf(call) === 'simple') writeReport(drillText(report));
+  else print({ entries: [drillEntry(report)] });
+  return 'good';
 }
 
-/** Formats a time in UTC as `20261121-093000`. */
-function timestamp(now: Date): string {
-  return now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
+const seconds = (tookMs: number): string => `${(tookMs / 1000).toFixed(1)}s`;
+
+function drillText(report: DrillReport): string {
+  const { path, server, revision, keyCount, hash, alarms, notes, output, restoreMs, startMs } = report;
+  const limits = [
+    ...(report.isLossy ? ['data is lost or uncertain'] : []),
+    ...alarms.map((alarm) => `alarm ${alarm} is active`),
+  ];
+  const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
+  return [
+    `${escapeControls(path)}: COMES UP${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}\n`,
+    reportLine('server', server),
+    reportLine(
+      'read',
+      `${plural(keyCount, 'key')} at revision ${revision}; hash ${hash.slice(0, 16)} matches`,
+    ),
+    ...notes.map((note) => reportLine('origin', note)),
+    reportLine('recovery', `${seconds(restoreMs + startMs)} (${times})`),
+    output === undefined ? '' : reportLine('kept', `${output}, with authentication off`),
+  ].join('');
 }
 
-function stepLine({ what, outcome, tookMs }: DrillStep): string {
-  return `${tookMs.toFixed(0).padStart(TIME_WIDTH)} ms  ${what.padEnd(WHAT_WIDTH)} ${outcome}\n`;
-}
-
-function closingLines({ directory, steps }: DrillReport): string {
-  const total = steps.reduce((sum, step) => sum + step.tookMs, 0);
-  return `${total.toFixed(0).padStart(TIME_WIDTH)} ms  in total. The members are in ${directory}; remove it when you are done.\n`;
-}
-
-function describeDrill({ directory, steps }: DrillReport): Report {
-  return {
-    isList: true,
-    entries: steps.map(({ what, outcome, tookMs }) => [
-      { json: 'step', field: 'Step', column: 'step', value: what },
-      { json: 'outcome', field: 'Outcome', column: 'outcome', value: outcome },
-      { json: 'tookMs', field: 'Took ms', column: 'took ms', value: Math.round(tookMs) },
-      { json: 'directory', field: 'Directory', value: directory },
-    ]),
-  };
+function drillEntry(report: DrillReport): ReportEntry {
+  const { restoreMs, startMs, readMs } = report;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'server', field: 'Server', column: 'server', value: report.server },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
+    { json: 'hash', field: 'Hash', value: report.hash },
+    { json: 'alarms', field: 'Alarms', column: 'alarms', value: report.alarms },
+    { json: 'isLossy', field: 'Lossy', column: 'lossy', value: report.isLossy },
+    { json: 'notes', value: report.notes },
+    { json: 'output', field: 'Output', value: report.output ?? null },
+    {
+      json: 'recoveryMs',
+      field: 'Recovery ms',
+      column: 'recovery ms',
+      value: Math.round(restoreMs + startMs),
+    },
+    { json: 'restoreMs', field: 'Restore ms', value: Math.round(restoreMs) },
+    { json: 'startMs', field: 'Start ms', value: Math.round(startMs) },
+    { json: 'readMs', field: 'Read ms', value: Math.round(readMs) },
+  ];
 }

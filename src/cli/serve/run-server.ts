@@ -8,6 +8,7 @@ import type { ServerLog } from '../../server/log.ts';
 import { type CommandCall } from '../command.ts';
 import { endNow, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../flags.ts';
+import { inputAccessOf } from '../input-access.ts';
 import { VERSION } from '../version.ts';
 import { configOf, logSettings } from './config.ts';
 import { defaultHost } from './default-host.ts';
@@ -23,6 +24,7 @@ export async function serveWith(start: StartServer, call: CommandCall): Promise<
   const log = serverLog(logSettings(settings));
   const surroundings = { defaultHost: defaultHost(), lockTimeoutMs: call.flags.timeout };
   const config = configOf(settings, surroundings, notes);
+  if (config.target.kind === 'mount') Object.assign(config.target, inputAccessOf(call));
   for (const { level, fields, message } of notes) log[level](fields, message);
 
   const stop = stopSignal();
