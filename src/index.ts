@@ -29,7 +29,8 @@ export { convert, type ConvertOptions, type ConvertReport } from './ops/maintena
 export { migrate, type MigrateOptions, type MigrateReport } from './ops/maintenance/migrate.ts';
 export { checkV2Store, type V2StoreOptions, type V2StoreReport } from './ops/maintenance/v2store.ts';
 export { createBundle, type CreateOptions, type CreateReport } from './ops/bundle/create.ts';
-export { drill, type DrillReport } from './ops/drill.ts';
+export { takeBackup, type BackupOptions, type BackupReport } from './ops/backup.ts';
+export { drill, type DrillOptions, type DrillReport } from './ops/drill.ts';
 export { recover, type RecoverOptions } from './ops/recover.ts';
 export type { RecoverReport } from './ops/recover-summary.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';

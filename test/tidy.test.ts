@@ -42,6 +42,15 @@ const OWNERS: Record<string, string> = {
   'tar-stream': 'format/archive/',
   'zlib-sync': 'format/archive/',
   yauzl: 'format/archive/',
+  fzstd: 'format/archive/zstd.ts',
+  'xxhash-wasm': 'format/archive/zstd.ts',
+  'age-encryption': 'format/archive/age-package.ts',
+  picomatch: 'input/backup-list.ts',
+  '@aws-sdk/client-s3': 'input/s3/sdk-package.ts',
+  '@smithy/core/config': 'input/s3/sdk-package.ts',
+  'http-proxy-agent': 'input/s3/sdk-package.ts',
+  'https-proxy-agent': 'input/s3/sdk-package.ts',
+  'proxy-from-env': 'input/s3/sdk-package.ts',
 };
 
 /** Modules that every format may import. Formats do not import each other. */

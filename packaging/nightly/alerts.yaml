@@ -28,6 +28,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The revision of the backups in {{ $labels.directory }} did not advance'
+      - alert: EtcdBackupJobFailed
+        expr: etcdkit_backup_job_success == 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The last backup to {{ $labels.directory }} failed'
+      - alert: EtcdBackupRevisionRegressed
+        expr: etcdkit_backup_job_regressed == 1
+        labels: { severity: critical }
+        annotations:
+          summary: 'etcd has a lower revision than a backup in {{ $labels.directory }}, and may have lost its data'
       - alert: EtcdBackupCheckStale
         expr: time() - etcdkit_backup_check_timestamp_seconds > 26 * 3600
         labels: { severity: critical }

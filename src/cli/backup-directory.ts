@@ -1,7 +1,8 @@
 /** The answer of a command that reads one backup to a directory of backups. */
 import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
-import { findNewestBackup } from '../input/backup-list.ts';
+import { listBackups, newestBackupOf } from '../input/backup-list.ts';
+import { plainContext } from '../input/context.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 
@@ -9,11 +10,15 @@ import { flagText } from './flags.ts';
  * Returns an error that repeats the command line with the newest backup, if `error` rejected a directory of backups.
  * Otherwise returns `error`. The backup is never selected silently, because the newest file may be the wrong one.
  */
-export function withNewestBackup(error: ToolError, { path, operands, flags }: CommandLine): ToolError {
+export async function withNewestBackup(
+  error: ToolError,
+  { path, operands, flags }: CommandLine,
+): Promise<ToolError> {
   const [directory = ''] = operands;
-  const newest = findNewestBackup(directory);
-  if (newest === undefined) return error;
-  const count = newest.count === 1 ? 'one backup' : `${newest.count} backups`;
+  const list = await listBackups(directory, {}, plainContext());
+  const newest = list.isFolder ? newestBackupOf(list) : undefined;
+  if (newest === undefined || newest.path === directory) return error;
+  const count = list.backups.length === 1 ? 'one backup' : `${list.backups.length} backups`;
   const words = flags.map(({ name, value }) => argument(`${flagText(name)}=${value}`));
   const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;

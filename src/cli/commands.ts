@@ -7,6 +7,7 @@ const LOADERS: Readonly<Record<string, () => Promise<Command>>> = {
   'snapshot verify': async () => (await import('./commands/snapshot/verify.ts')).verify,
   'snapshot save': async () => (await import('./commands/snapshot/save.ts')).save,
   'snapshot restore': async () => (await import('./commands/snapshot/restore.ts')).restore,
+  backup: async () => (await import('./commands/backup.ts')).backup,
   recover: async () => (await import('./commands/recover.ts')).recover,
   'bundle create': async () => (await import('./commands/bundle/create.ts')).create,
   'bundle verify': async () => (await import('./commands/bundle/verify.ts')).verify,

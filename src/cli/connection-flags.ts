@@ -25,6 +25,11 @@ export function askedCluster(
   const endpoints = flags.endpoints.length > 0 ? flags.endpoints : (variable('ENDPOINTS')?.split(',') ?? []);
   const [endpoint, ...fallbacks] = endpoints;
   if (endpoint === undefined) return undefined;
+  // The message does not repeat the endpoint, because it holds a password.
+  if (endpoints.some((one) => /^(?:https?:\/\/)?[^/]*:[^/]*@/.test(one) && !/^unixs?:/.test(one)))
+    throw new UsageError('usage.arguments', 'an endpoint cannot hold a user', {
+      hint: 'set ETCDCTL_USER and ETCDCTL_PASSWORD',
+    });
   return {
     endpoint,
     ...(fallbacks.length > 0 ? { fallbacks } : {}),

@@ -146,8 +146,8 @@ function readInteger(label: string, text: string, min: number | undefined): numb
 }
 
 function readDuration(label: string, text: string): number {
-  const value = parseDuration(text);
+  const value = parseDuration(text, { hasDays: true });
   if (typeof value === 'number' && value >= 0) return value;
   const go = typeof value === 'number' ? `time: invalid duration ${JSON.stringify(text)}` : value.problem;
-  throw invalidValue(label, text, { native: 'is not a duration such as 10s, 1m30s or 500ms', go });
+  throw invalidValue(label, text, { native: 'is not a duration such as 500ms, 1m30s, 26h or 7d', go });
 }

@@ -37,7 +37,7 @@ export async function helpText({ command, path }: CommandLine, program: string):
 }
 
 const ARCHIVE_NOTE =
-  'The input may be an archive (.gz, .tar, .tar.gz, .zip), which is unpacked to TMPDIR. Use backup.tar.gz/PATH to select one of several databases in an archive.';
+  'The input may be s3://BUCKET/KEY or an archive (tar, zip, gzip, zlib, zstd, age), which is unpacked to TMPDIR. Use backup.tar.gz/PATH to select one of several databases in an archive.';
 
 /**
  * Returns whether the command's first operand is an input path, in which case its help gets the note on archives.

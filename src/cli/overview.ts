@@ -5,12 +5,12 @@ export const OVERVIEW = `etcdkit <command> [flags]
 
 Recover      restore           Restore a backup to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
-             snapshot save     Save a backup from a running server or a stopped member
+             backup, save      Store and prune dated backups, or save one (also: snapshot save)
              edit, defrag      Compact, delete keys, clear alarms, reset access, or free space
              bundle            Put a member or a backup into one file with a manifest
 Check        verify, status    Verify backups and data directories, or summarize one
              compare, hashkv   Find the correct member when members disagree
-             drill             Rehearse a recovery in a separate directory
+             drill             Restore a backup, start a server on it, and read every key
 Look inside  report, du        Write an HTML report on verdict, space and writes, or show disk usage
              kv, k8s, diff     Read keys and Kubernetes objects at any revision, or compare backups
              db, wal, snap     Inspect pages, WAL entries and raft snapshots

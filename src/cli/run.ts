@@ -1,5 +1,6 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { ToolError, UsageError } from '../errors.ts';
+import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { localPathOf, streamSourceOf } from '../input/sources.ts';
 import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { Command, CommandCall, Invocation } from './command.ts';
@@ -92,7 +93,7 @@ async function runCommand(
     given: line.given,
     environment,
     style,
-    context: () => openContext(command, flags, style),
+    context: () => openContext(command, call),
   };
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
@@ -125,13 +126,10 @@ function codeOf(
   return command?.isComparison ? COMPARISON_EXIT_CODES[ending] : exitCodeOf(ending, style, error);
 }
 
-async function openContext(
-  command: Command,
-  flags: CommandCall['flags'],
-  style: Style,
-): ReturnType<CommandCall['context']> {
+async function openContext(command: Command, call: CommandCall): ReturnType<CommandCall['context']> {
   const { makeContext } = await import('./context.ts');
-  return makeContext({ flags, style, caller: command.name.replace(' ', '/') });
+  const { inputAccessOf } = await import('./input-access.ts');
+  return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...inputAccessOf(call) };
 }
 
 function checkOperands(command: Command, operands: readonly string[], style: Style): void {
@@ -143,12 +141,15 @@ function checkOperands(command: Command, operands: readonly string[], style: Sty
   throw new UsageError('usage', message, { upstream: `accepts ${max} arg(s), received ${operands.length}` });
 }
 
-/** Rejects a stream that is named twice, because it can be read only once. */
+/** Rejects an invalid URL, and a stream that is named twice, because it can be read only once. */
 function checkStreams(command: Command, operands: readonly string[]): void {
+  // An invalid URL may hold a password, so it is rejected before any output can repeat it.
+  for (const operand of command.operands.areKeys ? operands.slice(0, 1) : operands)
+    if (isS3Url(operand)) parseS3Url(operand);
   if (!command.operands.areInputs) return;
   for (const [index, operand] of operands.entries()) {
     const stream = streamSourceOf(operand);
-    if (stream && operands.indexOf(operand) < index)
+    if (stream?.label && operands.indexOf(operand) < index)
       throw new UsageError(
         'usage.arguments',
         `${operand} is given twice, but ${stream.label} can be read only once`,

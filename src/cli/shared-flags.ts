@@ -14,7 +14,12 @@ export const GLOBAL_FLAGS = {
   timeout: {
     kind: 'duration',
     default: '10s',
-    text: 'Wait this long for a file lock; 0 waits forever',
+    text: 'Wait this long for a file lock, or for a silent S3 server (30s); 0 waits forever',
+  },
+  identity: {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Decrypt inputs with the secret keys of age in this file',
   },
   'log-level': {
     kind: 'choice',
@@ -61,6 +66,14 @@ export const SHARED_FLAGS = {
   rev: { kind: 'integer', min: 0, default: '0', text: 'Read at this revision; 0 is the latest' },
   until: { kind: 'text', text: 'Stop at a revision, index:N, before-delete:KEY or an RFC 3339 time' },
   'keep-tail': { kind: 'boolean', text: 'Apply WAL entries that are not known to be committed' },
+  'accept-loss': { kind: 'boolean', text: 'Restore what is left of a damaged input, even if data is lost' },
+  'skip-hash-check': { kind: 'boolean', text: 'Accept a file whose SHA-256 is missing or wrong' },
+  exclude: {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Skip the files in a folder that match this glob; may be repeated',
+  },
+  newest: { kind: 'integer', min: 1, text: 'Read only this many backups of each folder, the newest' },
   'encryption-config': {
     kind: 'text',
     text: "Decrypt objects with the API server's EncryptionConfiguration file",
@@ -99,8 +112,7 @@ export const SHARED_FLAGS = {
   },
   'registry-prefix': {
     kind: 'text',
-    default: '/registry',
-    text: "Read objects under this prefix (the API server's --etcd-prefix)",
+    text: "Read objects under this prefix, the API server's --etcd-prefix (default: detected)",
   },
   prefix: { kind: 'boolean', text: 'Select all keys with this prefix; an empty prefix selects all keys' },
   'from-key': { kind: 'boolean', text: 'Select this key and all keys after it in byte order' },

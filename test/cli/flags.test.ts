@@ -17,6 +17,7 @@ test('fills in defaults', () => {
     'log-format': 'console',
     compat: undefined,
     help: false,
+    identity: [],
     rev: 0,
   });
 });
@@ -51,7 +52,7 @@ test('names the flag of an invalid value, natively and as pflag does', () => {
     [
       'timeout',
       '10',
-      '--timeout: "10" is not a duration such as 10s, 1m30s or 500ms',
+      '--timeout: "10" is not a duration such as 500ms, 1m30s, 26h or 7d',
       'invalid argument "10" for "--timeout" flag: time: missing unit in duration "10"',
     ],
   ];

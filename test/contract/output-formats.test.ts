@@ -47,7 +47,7 @@ const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
 ];
 const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args: line.split(' ') }))];
 /** Commands that need a server or print no report. */
-const EXEMPT = ['kv restore', 'serve', 'version', 'completion'];
+const EXEMPT = ['backup', 'kv restore', 'serve', 'version', 'completion'];
 
 let runs: ProgramRuns;
 before(async () => {

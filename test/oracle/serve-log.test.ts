@@ -37,6 +37,7 @@ test('logs the lines that operators search for', { skip: skipReason('3.6') }, as
     flags: {
       'write-out': 'simple',
       timeout: 0,
+      identity: [],
       'log-level': undefined,
       'log-format': 'json',
       compat: undefined,

@@ -21,6 +21,7 @@ test('exports the functions that the commands call, and their errors', () => {
     'migrate',
     'checkV2Store',
     'drill',
+    'takeBackup',
     'writeHtmlReport',
     'plainContext',
   ];

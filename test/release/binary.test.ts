@@ -1,6 +1,6 @@
 /** Runs the binary from its archive as another user, without Node on PATH. Needs root. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process';
+import { execFile, execFileSync, spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -15,11 +15,15 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
+import { promisify } from 'node:util';
 import { debianPackages } from '../oracle/debian.ts';
 import { ask, freeMemberPorts, hashKv, peerUrlOf, startAlone } from '../oracle/etcd.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { zipOf } from '../support/archives.ts';
+import { startBackupSource } from '../support/backup-source.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
+import { IDENTITY, RECIPIENT } from '../support/layouts.ts';
+import { S3Stub } from '../support/s3-stub.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt } from '../support/served.ts';
 import { RELEASE_NAME, releaseFile, runInRoot } from './image.ts';
@@ -80,8 +84,20 @@ test('the archive has the man page, completions and licenses, and matches SHA256
     assert.ok(checked.includes(`${name}: OK`), checked);
 });
 
-test('runs the drill', (t) => {
-  assert.match(succeed(workspace(t), 'drill', 'backup.db'), /in total/);
+test('stores an encrypted backup in a bucket, and drills it and a zstd file', async (t) => {
+  const cwd = workspace(t);
+  const stub = await S3Stub.start(t);
+  const { endpoint } = await startBackupSource(t);
+  writeFileSync(join(cwd, 'key.txt'), IDENTITY);
+  stub.objects.set('talos.age', readFixture('wrappers/snap.zst.age'));
+  const run = async (...args: string[]): Promise<string> =>
+    (await promisify(execFile)(BINARY, [...args, '--timeout=0'], optionsIn(cwd, stub.variables))).stdout;
+  assert.match(
+    await run('backup', 's3://bucket/a/', '--endpoints', endpoint, '--encrypt-to', RECIPIENT),
+    /^stored/,
+  );
+  assert.match(await run('verify', 's3://bucket/a/', '--identity=key.txt', '--exclude=*.old'), /1 good/);
+  assert.match(await run('drill', 's3://bucket/talos.age', '--identity=key.txt'), /COMES UP/);
 });
 
 test('restores a zipped backup, and serves it with authentication', async (t) => {

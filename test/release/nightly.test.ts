@@ -9,6 +9,7 @@ import { gzipSync } from 'node:zlib';
 import { parse, stringify } from 'yaml';
 import { debianPackages } from '../oracle/debian.ts';
 import { changeValue, writeBackup } from '../support/backup-series.ts';
+import { startBackupSource } from '../support/backup-source.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedImage } from './image.ts';
@@ -190,6 +191,41 @@ test('the command of the systemd service writes only to its writable path', asyn
   const { code, stderr } = await runInImage(args, { mounts, entrypoint: [program!] });
   assert.equal(code, 0, stderr);
   assertAlerts(t, metricsIn(volumes), []);
+});
+
+test('the jobs that make and check a backup run in the image, and alert if the revision falls', async (t) => {
+  const pod = podOf('backup-cronjob.yaml');
+  const unit = manifest('etcdkit-backup.service').replaceAll('\\\n', '');
+  const commands: string[][][] = [
+    [pod.initContainers[0].args, pod.containers[0].args],
+    Array.from(unit.matchAll(/^ExecStart=\S+ (.*)/gm), ([, line]) => line!.split(/ +/)),
+  ];
+  for (const [backup, check] of commands as Array<[string[], string[]]>) {
+    const source = await startBackupSource(t);
+    const { backups, metrics, tmp } = volumesOf(t);
+    const mounts = [
+      { source: backups, target: backup[1]! },
+      { source: metrics, target: dirname(backup.at(-1)!.replace('--output=', '')) },
+      { source: tmp, target: '/tmp' },
+    ];
+    const making = [
+      ...backup.filter((word) => !/^--(?:endpoints|cacert|cert|key)=/.test(word)),
+      `--endpoints=${source.endpoint}`,
+    ];
+    const read = (): string =>
+      readdirSync(metrics)
+        .map((name) => readFileSync(join(metrics, name), 'utf8'))
+        .join('');
+    for (const args of [making, check]) {
+      const { code, stderr } = await runInImage(args, { mounts });
+      assert.equal(code, 0, stderr);
+    }
+    promtool(['check', 'metrics'], read());
+    assertAlerts(t, read(), []);
+    source.revision--;
+    assert.equal((await runInImage(making, { mounts })).code, 3);
+    assertAlerts(t, read(), ['JobFailed', 'RevisionRegressed']);
+  }
 });
 
 test('docs/nightly.md shows every manifest in full', () => {

@@ -16,6 +16,8 @@ const FLAGS = {
     writes: 'plain',
     text: 'List every loss and every affected key in this new file, as JSON lines',
   },
+  exclude: SHARED_FLAGS.exclude,
+  newest: SHARED_FLAGS.newest,
   'wal-dir': SHARED_FLAGS['wal-dir'],
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
 } as const satisfies Flags;
@@ -42,6 +44,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const options = {
     output: flags.output,
     lost: flags.lost,
+    exclude: flags.exclude,
+    newest: flags.newest,
     until: readUntil(flags),
     keepsTail: flags['keep-tail'],
     walDir: flags['wal-dir'],

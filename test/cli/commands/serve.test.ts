@@ -19,7 +19,7 @@ function program(start: string, flags: Record<string, string> = {}): string {
     import { describeError, exitStatusOf, endWith, exitCodeOf } from ${moduleOf('cli/exit.js')};
     const style = { shapes: '3.6', program: 'etcdkit' };
     const given = new Map(Object.entries(${JSON.stringify({ name: 'm', ...flags })}));
-    const call = { operands: [], flags: { timeout: 0 }, given, environment: {}, style };
+    const call = { operands: [], flags: { timeout: 0, identity: [] }, given, environment: {}, style };
     const start = async (config, context) => {
       const alive = setInterval(() => {}, 1000);
       ${start}

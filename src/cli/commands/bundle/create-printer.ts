@@ -29,6 +29,7 @@ export function bundleText(report: CreateReport, output: string): string {
   for (const { code, message } of manifest.damage) text += line('DAMAGED', `${code}: ${message}`);
   if (isAlone) text += line('note', 'a .db.gz has no manifest: verify the database after the transfer');
   text += line('bundle', humanizeBytes(sizeBytes));
+  text += line('note', 'it holds all secrets of the cluster');
   text += line('SHA-256', sha256.toString('hex'));
   return text + line('took', `${(tookMs / 1000).toFixed(1)}s`);
 }

@@ -21,7 +21,7 @@ const FLAGS = {
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
   until: SHARED_FLAGS.until,
   'keep-tail': SHARED_FLAGS['keep-tail'],
-  'accept-loss': { kind: 'boolean', text: 'Restore what is left of a damaged input, even if data is lost' },
+  'accept-loss': SHARED_FLAGS['accept-loss'],
   name: { kind: 'text', text: 'Set the name of this member (default: default)' },
   'initial-cluster': {
     kind: 'text',
@@ -43,7 +43,7 @@ const FLAGS = {
   learner: { kind: 'list', text: 'Make this member a learner; may be repeated' },
   'target-version': SHARED_FLAGS['target-version'],
   'dry-run': SHARED_FLAGS['dry-run'],
-  'skip-hash-check': { kind: 'boolean', text: 'Accept a file whose SHA-256 is missing or wrong' },
+  'skip-hash-check': SHARED_FLAGS['skip-hash-check'],
   'bump-revision': {
     kind: 'text',
     text: 'Raise the revision by this amount, or auto (default: auto for Kubernetes)',

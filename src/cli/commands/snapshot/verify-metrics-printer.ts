@@ -1,28 +1,8 @@
-/** Formats a summary of backups in the text format of Prometheus. docs/nightly.md lists the metrics. */
-import { escapeControls } from '../../../bytes/text/go-text.ts';
+/** The metrics of a summary of backups. docs/nightly.md lists them. */
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
+import type { Gauge } from '../../print/metrics.ts';
 
-type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
-/** A gauge. It is omitted if its value is unknown. */
-type Gauge = readonly [name: string, help: string, value: number | boolean | undefined | readonly Sample[]];
-
-/** Returns the metrics. Every sample has the label `directory`, so that several checks can share a node exporter. */
-export function backupMetrics(summary: BackupSummary, directory: string): string {
-  return gaugesOf(summary)
-    .flatMap(([name, help, value]) => {
-      if (value === undefined) return [];
-      const samples: readonly Sample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
-      if (samples.length === 0) return [];
-      const lines = samples.map(
-        ([labels, number]) => `${name}{${labelText({ directory, ...labels })}} ${number}\n`,
-      );
-      // A path that was given twice must not repeat a series.
-      return [`# HELP ${name} ${help}\n`, `# TYPE ${name} gauge\n`, ...new Set(lines)];
-    })
-    .join('');
-}
-
-function gaugesOf(summary: BackupSummary): Gauge[] {
+export function summaryGauges(summary: BackupSummary): Gauge[] {
   const { backups, counts, newest, newestGood, maxAgeMs } = summary;
   const secondsOf = (backup: CheckedBackup | undefined): number =>
     Math.floor((backup?.modifiedMs ?? 0) / 1000);
@@ -56,10 +36,4 @@ function gaugesOf(summary: BackupSummary): Gauge[] {
     ['etcdkit_backup_check_success', 'Whether the check passed.', summary.outcome === 'good'],
     ['etcdkit_backup_check_timestamp_seconds', 'Time of the check.', Math.floor(summary.checkedMs / 1000)],
   ];
-}
-
-function labelText(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}="${escapeControls(value).replaceAll(/["\\]/g, '\\$&')}"`)
-    .join(',');
 }

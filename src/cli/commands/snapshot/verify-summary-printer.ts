@@ -82,7 +82,7 @@ export function backupSummaryJson(summary: BackupSummary): string {
     hasAdvanced: summary.hasAdvanced,
     warnings: backupWarnings(summary),
     backups: summary.backups.map(backupJson),
-    skipped: summary.skipped,
+    skipped: summary.skipped.map(({ path, reason }) => ({ path, reason })),
   };
   return `${JSON.stringify(value, (_name, field: unknown) => field ?? null)}\n`;
 }

@@ -1,6 +1,6 @@
 /** The `snapshot verify` command. */
 import { escapeControls } from '../../../bytes/text/go-text.ts';
-import { UsageError } from '../../../errors.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import { locationOf } from '../../../input/operand.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
@@ -11,10 +11,11 @@ import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
 import { writeError, writeReport } from '../../output.ts';
-import { choosePrinter, type Format, formatOf } from '../../print/printer.ts';
+import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../print/metrics.ts';
+import { choosePrinter, type Format } from '../../print/printer.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
-import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
-import { backupMetrics } from './verify-metrics-printer.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { summaryGauges } from './verify-metrics-printer.ts';
 import {
   backupCountLine,
   backupEntry,
@@ -26,9 +27,10 @@ import {
 
 const FLAGS = {
   summary: { kind: 'boolean', text: 'Print one line per backup, damaged ones first, and the totals' },
-  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h' },
-  'write-out': { ...GLOBAL_FLAGS['write-out'], words: [...GLOBAL_FLAGS['write-out'].words, 'prometheus'] },
-  output: { ...SHARED_FLAGS.output, text: 'Replace this *.prom file with the metrics of -w prometheus' },
+  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
+  exclude: SHARED_FLAGS.exclude,
+  newest: SHARED_FLAGS.newest,
+  ...METRICS_FLAGS,
   quick: SHARED_FLAGS.quick,
   layers: SHARED_FLAGS.layers,
   json: SHARED_FLAGS.json,
@@ -39,20 +41,23 @@ const FLAGS = {
 
 /** A call of any spelling of `verify`. Only `snapshot verify` has the flags of a summary. */
 type VerifyCall = CommandCall<Pick<typeof FLAGS, 'json'>> & {
-  flags: Partial<Pick<CommandCall<typeof FLAGS>['flags'], 'summary' | 'max-age' | 'output'>>;
+  flags: Partial<
+    Pick<CommandCall<typeof FLAGS>['flags'], 'summary' | 'max-age' | 'output' | 'exclude' | 'newest'>
+  >;
 };
 
 export const verify = defineCommand({
   name: 'snapshot verify',
   summary: 'Verify backups, databases and data directories',
   detail:
-    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. Any other directory stands for the backups in it. Prints one verdict per input: GOOD, GOOD with notes, DAMAGED, UNCHECKED or CHANGED WHILE READ. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
+    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. Any other directory, and a prefix in S3, stands for the backups in it; docs/layouts.md lists the known layouts. Prints one verdict per input: GOOD, GOOD with notes, DAMAGED, UNCHECKED or CHANGED WHILE READ. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
   examples: [
     ['snapshot verify backup.db', 'verify a backup'],
     ['snapshot verify /backups --summary --max-age 26h', 'verify all backups, and the age of the newest'],
+    ['snapshot verify s3://backups/etcd/ --summary --newest 3', 'verify the last three backups in a bucket'],
     ['snapshot verify /backups -w prometheus -o etcdkit.prom', 'write metrics for the node exporter'],
     ['snapshot verify /backups/*.db --quick', 'check only the SHA-256 and size of many backups'],
     ['snapshot verify /var/lib/etcd --json', 'verify a stopped member and its WAL, and print JSON'],
@@ -76,24 +81,39 @@ export async function runVerify(
   server?: EndpointOptions,
 ): Promise<ExitStatus> {
   const { flags, operands } = call;
-  const format = readFormat(call);
+  const format = formatOrMetrics(call);
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
-  file?.assertMetricsPath(flags.output!, operands);
-  const { listInputs, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
-  const inputs = listInputs(operands, options);
-  const hasDirectory = inputs.some(({ list }) => list !== undefined);
+  const { listSeries, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
+  const context = await call.context();
+  const inputs = await listSeries(
+    operands,
+    { ...options, exclude: flags.exclude, newest: flags.newest },
+    context,
+  );
+  file?.assertMetricsPath(flags.output!, inputs);
+  const hasDirectory = inputs.some(({ isFolder }) => isFolder);
   const printer =
     flags.summary || format === 'prometheus' ? undefined : verdictPrinter(call, flags.json, hasDirectory);
   const verifyOne = await loadVerifier(server);
-  const context = await call.context();
   // A summary has one line per backup, so notices about unpacking go to the log.
   if (!printer) context.notice = (line) => context.log.info({}, line);
-  const summary = await verifySeries(inputs, {
-    maxAgeMs: flags['max-age'],
-    verify: (path, onFinding) =>
-      verifyOne(path, { ...options, onFinding: (_path, finding) => onFinding?.(finding) }, context),
-    observer: printer,
-  });
+  const inputFlags = flags.identity.map((path) => ` ${flagText('identity')} ${pathArgument(path)}`).join('');
+  const summary = await verifySeries(
+    inputs,
+    {
+      maxAgeMs: flags['max-age'],
+      async verify({ path, parts }, onFinding) {
+        const report = await verifyOne(
+          path,
+          { ...options, parts, onFinding: (_path, finding) => onFinding?.(finding) },
+          context,
+        );
+        return { ...report, next: { ...report.next, inputFlags } };
+      },
+      observer: printer,
+    },
+    context,
+  );
   printer?.end();
   if (!printer) printSummary(call, format, summary);
   else if (hasDirectory || flags['max-age'] !== undefined) {
@@ -102,19 +122,6 @@ export async function runVerify(
   }
   file?.writeMetricsFile(flags.output!, metricsOf(call, summary), context);
   return summary.outcome;
-}
-
-/** Returns the output format. Throws `usage` if other flags contradict it. */
-function readFormat(call: VerifyCall): Format | 'prometheus' {
-  const { json, output, 'write-out': name } = call.flags;
-  const metrics = `${flagText('write-out')} prometheus`;
-  if (name === 'prometheus') {
-    if (json) throw new UsageError('usage', `${flagText('json')} cannot be combined with ${metrics}`);
-    return name;
-  }
-  if (output !== undefined) throw new UsageError('usage', `${flagText('output')} requires ${metrics}`);
-  const format = formatOf(call);
-  return json ? 'json' : format;
 }
 
 /** Prints the summary. If the metrics go to a file, stdout receives the text, for the log of the job. */
@@ -141,8 +148,8 @@ function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
 
 /** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
 function metricsOf({ operands }: VerifyCall, summary: BackupSummary): string {
-  const directories = new Set(operands.map(locationOf));
-  return backupMetrics(summary, [...directories].sort().join(','));
+  const directories = new Set(operands.map((operand) => locationOf(operand)));
+  return metricsText(summaryGauges(summary), [...directories].sort().join(','));
 }
 
 /** Loads the client only if there is a server to compare with. */

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { backupMetrics } from '../../../../src/cli/commands/snapshot/verify-metrics-printer.ts';
+import { summaryGauges } from '../../../../src/cli/commands/snapshot/verify-metrics-printer.ts';
+import { metricsText } from '../../../../src/cli/print/metrics.ts';
 import { type CheckedBackup, summarizeBackups } from '../../../../src/ops/snapshot/backup-summary.ts';
 import { projectRoot } from '../../../support/project.ts';
 
@@ -12,7 +13,7 @@ function backup(path: string, state: CheckedBackup['state'], revision: number): 
 }
 
 const metricsOf = (...backups: CheckedBackup[]): string =>
-  backupMetrics(summarizeBackups(backups, { nowMs: 10_000, maxAgeMs: 1000 }), '/b');
+  metricsText(summaryGauges(summarizeBackups(backups, { nowMs: 10_000, maxAgeMs: 1000 })), '/b');
 
 test('escapes a file name, and prints its series once', () => {
   const odd = backup('a"b\\c\nd', 'damaged', 2);
@@ -24,5 +25,5 @@ test('escapes a file name, and prints its series once', () => {
 test('docs/nightly.md lists exactly the metrics that exist', () => {
   const text = metricsOf(backup('a', 'good', 2), backup('b', 'good', 3), backup('c', 'damaged', 4));
   const page = readFileSync(join(projectRoot(), 'docs', 'nightly.md'), 'utf8');
-  assert.deepEqual(page.match(/(?<=^\| `)etcdkit_\w+/gm), text.match(/(?<=^# TYPE )\w+/gm));
+  assert.deepEqual(page.match(/(?<=^\| `)etcdkit_(?!backup_job_)\w+/gm), text.match(/(?<=^# TYPE )\w+/gm));
 });

@@ -1,0 +1,78 @@
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: etcdkit-backup
+  namespace: kube-system
+spec:
+  schedule: '0 3 * * *'
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      activeDeadlineSeconds: 7200
+      template:
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          # etcd listens on the loopback address of the node.
+          hostNetwork: true
+          nodeSelector:
+            kubernetes.io/hostname: control-plane-1 # Change: the node that keeps the backups.
+          tolerations:
+            - key: node-role.kubernetes.io/control-plane
+              effect: NoSchedule
+          initContainers:
+            - name: backup
+              image: localhost/etcdkit:0.1.0 # Imported on the node, or use your registry.
+              imagePullPolicy: IfNotPresent
+              args:
+                - backup
+                - /backups
+                - --keep=14
+                - --endpoints=https://127.0.0.1:2379
+                - --cacert=/pki/ca.crt
+                - --cert=/pki/healthcheck-client.crt
+                - --key=/pki/healthcheck-client.key
+                - --write-out=prometheus
+                - --output=/metrics/etcdkit-job.prom
+              # Only root can read the client key. The container has no capabilities.
+              securityContext: &security
+                runAsUser: 0
+                runAsGroup: 0
+                readOnlyRootFilesystem: true
+                allowPrivilegeEscalation: false
+                capabilities: { drop: [ALL] }
+                seccompProfile: { type: RuntimeDefault }
+              resources:
+                requests: { cpu: 100m, memory: 256Mi }
+              volumeMounts:
+                - { name: backups, mountPath: /backups }
+                - { name: pki, mountPath: /pki, readOnly: true }
+                - { name: metrics, mountPath: /metrics }
+                - { name: tmp, mountPath: /tmp }
+          containers:
+            - name: verify
+              image: localhost/etcdkit:0.1.0
+              imagePullPolicy: IfNotPresent
+              args:
+                - verify
+                - /backups
+                - --max-age=26h
+                - --write-out=prometheus
+                - --output=/metrics/etcdkit.prom
+              securityContext: *security
+              resources:
+                requests: { cpu: 100m, memory: 256Mi }
+              volumeMounts:
+                - { name: backups, mountPath: /backups, readOnly: true }
+                - { name: metrics, mountPath: /metrics }
+                - { name: tmp, mountPath: /tmp }
+          volumes:
+            - name: backups
+              hostPath: { path: /var/backups/etcd, type: DirectoryOrCreate }
+            - name: pki
+              hostPath: { path: /etc/kubernetes/pki/etcd, type: Directory }
+            - name: metrics
+              hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }
+            - name: tmp
+              emptyDir: {}

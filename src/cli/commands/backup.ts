@@ -1,0 +1,128 @@
+/** The `backup` command. */
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
+import { UsageError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
+import { locationOf } from '../../input/operand.ts';
+import type { BackupReport } from '../../ops/backup.ts';
+import { type CommandCall, defineCommand } from '../command.ts';
+import { askedCluster } from '../connection-flags.ts';
+import { type Flags, flagText } from '../flags.ts';
+import { writeError, writeReport } from '../output.ts';
+import { formatOrMetrics, type Gauge, METRICS_FLAGS, metricsText } from '../print/metrics.ts';
+import { choosePrinter } from '../print/printer.ts';
+import type { ReportEntry } from '../print/report.ts';
+import { reportLine } from '../print/verify.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+
+const FLAGS = {
+  keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },
+  'encrypt-to': { kind: 'list', text: 'Encrypt to this public key of age, age1…; may be repeated' },
+  ...METRICS_FLAGS,
+  json: SHARED_FLAGS.json,
+  ...CONNECTION_FLAGS,
+  endpoints: { kind: 'list', text: 'Use the first healthy one of these members (env ETCDCTL_ENDPOINTS)' },
+} as const satisfies Flags;
+
+export const backup = defineCommand({
+  name: 'backup',
+  summary: 'Store a verified backup in a directory or a bucket, and prune older ones',
+  detail:
+    'Takes a backup from a healthy member, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back. Only then does --keep remove older backups: only files that this command has named, and only those of this cluster. If a stored backup has a higher revision than the new one, the cluster may have lost its data; then nothing is removed, and the exit code is 3. Two jobs at once are safe.',
+  operands: { usage: '<destination>', min: 1, max: 1, upstream: 'own' },
+  flags: FLAGS,
+  examples: [
+    ['backup /var/backups/etcd --endpoints 127.0.0.1:2379 --keep 14', 'keep the last 14 backups'],
+    ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
+    ['backup /var/backups/etcd -w prometheus -o etcdkit-job.prom', 'write metrics for the node exporter'],
+  ],
+  run,
+});
+
+async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
+  const { flags } = call;
+  const destination = call.operands[0]!;
+  const format = formatOrMetrics(call);
+  const server = askedCluster(flags, call.environment);
+  if (!server) {
+    const hint = 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS';
+    throw new UsageError('usage.arguments', `backup needs ${flagText('endpoints')}`, { hint });
+  }
+  // An unset variable in the shell must not turn the encryption off.
+  if (call.given.get('encrypt-to') === '')
+    throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
+  const file = flags.output === undefined ? undefined : await import('../../ops/snapshot/metrics-file.ts');
+  file?.assertMetricsPath(flags.output!, []);
+  const { takeBackup } = await import('../../ops/backup.ts');
+  const context = await call.context();
+  const writeMetrics = (report: BackupReport | undefined): void => {
+    const text = metricsText(jobGauges(report), locationOf(destination));
+    if (file) file.writeMetricsFile(flags.output!, text, context);
+    else if (format === 'prometheus') writeReport(text);
+  };
+
+  const options = { ...server, destination, keep: flags.keep, recipients: flags['encrypt-to'] };
+  const report = await takeBackup(options, context).catch((error: unknown) => {
+    try {
+      writeMetrics(undefined);
+    } catch (failure) {
+      context.log.warn({ error: failure }, 'cannot write the metrics');
+    }
+    throw error;
+  });
+  for (const warning of report.warnings) writeError(`Warning: ${escapeControls(warning)}\n`);
+  if (format === 'simple' || file) writeReport(jobText(report));
+  else if (format !== 'prometheus')
+    choosePrinter({ ...call, flags: { ...flags, 'write-out': format } })({ entries: [jobEntry(report)] });
+  writeMetrics(report);
+  if (report.failure) throw report.failure;
+}
+
+function jobText(report: BackupReport): string {
+  const { path, endpoint, revision, keyCount, sizeBytes, pruned, keptCount, tookMs } = report;
+  const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
+  return [
+    `stored ${escapeControls(path)}\n`,
+    reportLine('backup', `${content}, verified and read back`),
+    reportLine('from', `${endpoint}, cluster ${formatId(report.clusterId)}`),
+    ...pruned.map((one) => reportLine('removed', one)),
+    reportLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
+    reportLine('took', `${(tookMs / 1000).toFixed(1)}s`),
+  ].join('');
+}
+
+function jobEntry(report: BackupReport): ReportEntry {
+  const { sizeBytes } = report;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'endpoint', field: 'Endpoint', value: report.endpoint },
+    { json: 'clusterId', field: 'Cluster', value: formatId(report.clusterId) },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
+    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
+    { json: 'pruned', field: 'Pruned', value: report.pruned },
+    { json: 'kept', field: 'Kept', column: 'kept', value: report.keptCount },
+    { json: 'warnings', value: report.warnings },
+    { json: 'failure', field: 'Failure', value: report.failure?.code ?? null },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ];
+}
+
+/** `report` is undefined if no good backup was stored. */
+function jobGauges(report: BackupReport | undefined): Gauge[] {
+  const hasRegressed = report && report.failure?.code === 'backup.regressed';
+  return [
+    ['etcdkit_backup_job_success', 'Whether the job passed.', report !== undefined && !report.failure],
+    ['etcdkit_backup_job_timestamp_seconds', 'Time at which the job ended.', Math.floor(Date.now() / 1000)],
+    [
+      'etcdkit_backup_job_duration_seconds',
+      'Duration of the job.',
+      report && Math.round(report.tookMs) / 1000,
+    ],
+    ['etcdkit_backup_job_size_bytes', 'Size of the stored backup.', report?.sizeBytes],
+    ['etcdkit_backup_job_revision', 'Revision of the stored backup.', report?.revision],
+    ['etcdkit_backup_job_regressed', 'Whether an earlier backup has a higher revision.', hasRegressed],
+    ['etcdkit_backup_job_kept', 'Number of backups of the cluster that remain.', report?.keptCount],
+    ['etcdkit_backup_job_pruned', 'Number of backups that the job removed.', report?.pruned.length],
+  ];
+}

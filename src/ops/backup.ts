@@ -1,0 +1,236 @@
+/**
+ * `backup`: saves a backup from a healthy member to a directory or an S3 prefix, and then prunes older ones.
+ *
+ * Two jobs at once need no lock. A job lists the destination before it asks the cluster for anything, and compares with
+ * and prunes only the files of that list. They are older than its own backup, which it has read back by then. So a job
+ * never removes a newer backup, and two jobs cannot remove each other's.
+ */
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { onDispose } from '../bytes/closing.ts';
+import { ScratchFile } from '../bytes/disk/scratch-file.ts';
+import { MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { assertAccessible, countsAsDamage } from '../check/outcome.ts';
+import { leavesUnchecked } from '../check/report.ts';
+import { verify } from '../check/verify.ts';
+import type { EndpointOptions } from '../client/with-client.ts';
+import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from '../errors.ts';
+import { startEncryption } from '../format/archive/age.ts';
+import { exceedsRatio } from '../format/archive/archive.ts';
+import { formatId } from '../format/ids.ts';
+import type { Context } from '../input/context.ts';
+import { childOf } from '../input/folder-entry.ts';
+import { readFolder } from '../input/folder.ts';
+import { ScratchDirectory } from '../input/scratch-directory.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
+import { createFile, outputTo } from '../store/new-file.ts';
+import { type BackupDestination, openDestination } from './backup/destination.ts';
+import { chooseMembers, failureOfMember, type HealthyMember } from './backup/member.ts';
+import { type BackupName, formatBackupName, parseBackupName } from './backup/name.ts';
+import { packBackup } from './backup/packing.ts';
+import { receiveBackup } from './snapshot/fetch.ts';
+
+/** No job runs this long, so an older part of a file is that of a killed job. */
+const LEFTOVER_AGE_MS = 24 * 3_600_000;
+
+export interface BackupOptions extends EndpointOptions {
+  /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */
+  destination: string;
+  /** Number of this cluster's backups to keep, including the new one. By default nothing is removed. */
+  keep?: number | undefined;
+  /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
+  recipients?: readonly string[] | undefined;
+}
+
+export interface BackupReport {
+  /** Path or URL of the new backup. */
+  path: string;
+  endpoint: string;
+  clusterId: bigint;
+  revision: number;
+  keyCount: number;
+  /** Size of the stored file in bytes. */
+  sizeBytes: number;
+  /** Paths of the backups that were removed. */
+  pruned: string[];
+  /** Number of this cluster's backups that remain, including the new one. */
+  keptCount: number;
+  /** Members that were passed over, and alarms. */
+  warnings: string[];
+  /** Set if the backup is stored, but the job has failed after that: `backup.regressed`, or an error of pruning. */
+  failure: ToolError | undefined;
+  tookMs: number;
+}
+
+interface Fetched extends BackupName {
+  path: string;
+  endpoint: string;
+  keyCount: number;
+  sizeBytes: number;
+  /** The first finding of the check, if it is not a note. */
+  damage: Finding | undefined;
+}
+
+/**
+ * Takes, verifies, stores and reads back a backup, and then prunes. Throws if no good backup was stored, and then has
+ * removed nothing. A backup that fails its check is still stored, with the suffix `.damaged` or `.unchecked`.
+ */
+export async function takeBackup(options: BackupOptions, context: Context): Promise<BackupReport> {
+  const began = performance.now();
+  const { destination: folder, recipients = [] } = options;
+  if (options.keep !== undefined && !(Number.isInteger(options.keep) && options.keep >= 1))
+    throw new UsageError('usage', 'the number of backups to keep must be at least 1');
+  const encryption = recipients.length > 0 ? await startEncryption(recipients) : undefined;
+  const destination = await openDestination(folder, context);
+  const { entries, isMember } = await readFolder(folder, context);
+  if (isMember)
+    throw new RefusedError('restore.target-exists', `${folder} holds the files of a member`, {
+      hint: 'keep the backups in a directory of their own, on another disk',
+    });
+
+  const scratch = new ScratchDirectory(folder);
+  using _ = onDispose(() => scratch.remove());
+  const warnings: string[] = [];
+  const fetched = await fetchFromAny(options, { directory: scratch.path, warnings }, context);
+  const { endpoint, clusterId, revision, keyCount, damage } = fetched;
+  const packed = new ScratchFile(context.disk);
+  using __ = onDispose(() => packed.discard());
+  const checkOf = await packBackup(fetched.path, { packed, encryption }, context);
+  const isUnchecked = damage !== undefined && leavesUnchecked(damage);
+  const suffix = isUnchecked ? '.unchecked' : '.damaged';
+  const name = formatBackupName(fetched, encryption !== undefined) + (damage ? suffix : '');
+  const path = childOf(folder, name);
+  await destination.store(name, packed, checkOf(path));
+  if (damage) {
+    const message = `the backup of ${endpoint} fails its check: ${damage.message}; it is kept as ${path}`;
+    throw new (isUnchecked ? ToolError : CorruptError)(damage.code, message, {
+      hint: `etcdkit verify ${pathArgument(path)}`,
+    });
+  }
+  if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
+    warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
+
+  const earlier = entries
+    .flatMap((entry) => {
+      const parsed = entry.isDirectory ? undefined : parseBackupName(entry.name);
+      return parsed?.clusterId === clusterId ? { ...parsed, path: childOf(folder, entry.name) } : [];
+    })
+    .sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
+  if (earlier.length === 0 && entries.some((entry) => parseBackupName(entry.name)))
+    warnings.push(
+      `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
+    );
+  const pruned: string[] = [];
+  const failure = await prune({ destination, fetched, earlier, keep: options.keep, pruned }, context);
+  const keptCount = earlier.length - pruned.length + 1;
+  const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
+  return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
+}
+
+/** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
+async function fetchFromAny(
+  options: EndpointOptions,
+  { directory, warnings }: { directory: string; warnings: string[] },
+  context: Context,
+): Promise<Fetched> {
+  const { members, errors } = await chooseMembers(options, context.signal);
+  let damaged: Fetched | undefined;
+  for (const [index, member] of members.entries()) {
+    const { endpoint, alarms } = member;
+    const path = join(directory, `backup ${index}`);
+    const fetched = await fetchFrom({ ...options, endpoint }, { member, path }, context).catch(
+      failureOfMember,
+    );
+    if (fetched instanceof ToolError) errors.push(fetched);
+    else if (fetched.damage) {
+      damaged ??= fetched;
+      warnings.push(`the backup of ${endpoint} fails its check: ${fetched.damage.message}`);
+    } else {
+      warnings.push(...errors.map(({ message }) => `a member was passed over: ${message}`));
+      warnings.push(...alarms.map((alarm) => `${endpoint} reports ${alarm}`));
+      return fetched;
+    }
+    if (damaged?.path !== path) rmSync(path, { force: true });
+  }
+  if (damaged) return damaged;
+  const [{ code, hint }] = errors as [ToolError];
+  const message = `cannot take a backup: ${errors.map((error) => error.message).join('; ')}`;
+  throw new ToolError(code, message, { ...(hint && { hint }), cause: errors[0] });
+}
+
+async function fetchFrom(
+  server: EndpointOptions,
+  { member, path }: { member: HealthyMember; path: string },
+  { disk, signal, progress }: Context,
+): Promise<Fetched> {
+  const { endpoint } = server;
+  const { clusterId, memberId } = member;
+  const timeMs = Date.now();
+  const pacer = new Pacer({ signal, progress: progress?.('fetching') });
+  const { sizeBytes } = await createFile(disk, path, (file) =>
+    receiveBackup({ ...server, memberId }, outputTo(file), pacer, signal),
+  ).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
+    throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, {
+      hint: MORE_ROOM_HINT,
+    });
+  });
+  const report = await verify(path, { isAlarmDamage: true, signal, progress: progress?.('verifying') });
+  assertAccessible(report);
+  const damage = report.findings.find(countsAsDamage);
+  const { revision = member.revision, keys: keyCount = 0 } = report.facts;
+  // A load balancer can send the request for the backup to another member than the probe.
+  if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
+    const message = `${endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
+    throw new ToolError('backup.unhealthy', message);
+  }
+  return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage };
+}
+
+interface Pruning {
+  destination: BackupDestination;
+  fetched: Fetched;
+  /** The backups of the cluster from before this job, newest first. */
+  earlier: ReadonlyArray<BackupName & { path: string }>;
+  keep: number | undefined;
+  /** Receives the paths that were removed. */
+  pruned: string[];
+}
+
+/** Removes the oldest backups first, and stops at the first failure, which it returns. */
+async function prune(
+  { destination, fetched, earlier, keep = Infinity, pruned }: Pruning,
+  context: Context,
+): Promise<ToolError | undefined> {
+  const { clusterId, revision, timeMs } = fetched;
+  const [highest] = earlier;
+  if (highest && highest.revision > revision) {
+    const message = `cluster ${formatId(clusterId)} is at revision ${revision}, but ${highest.path} has ${highest.revision}: it may have lost its data, so nothing was pruned`;
+    return new CorruptError('backup.regressed', message, {
+      hint: 'if the cluster was restored on purpose, move the backups with higher revisions elsewhere',
+    });
+  }
+  try {
+    for (const { path } of earlier.slice(keep - 1).reverse()) {
+      new Pacer({ signal: context.signal }).check();
+      await destination.remove(basename(path));
+      pruned.push(path);
+    }
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    return error.code === 'interrupted' ? new ToolError('interrupted', 'interrupted while pruning') : error;
+  }
+  try {
+    for (const leftover of await destination.leftovers()) {
+      const name = parseBackupName(leftover.name);
+      if (name?.clusterId === clusterId && name.timeMs < timeMs - LEFTOVER_AGE_MS) await leftover.remove();
+    }
+  } catch (error) {
+    // The job needs no permission for this, and not every server lists its uploads.
+    context.log.info({ error }, 'cannot remove the leftovers of killed jobs');
+  }
+  return undefined;
+}

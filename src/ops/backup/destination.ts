@@ -1,0 +1,106 @@
+/** The directory or S3 prefix in which `backup` keeps its files. */
+import { dirname, resolve } from 'node:path';
+import { type Extent, extentChunks } from '../../bytes/disk/chunks.ts';
+import { isDirectory, listNames } from '../../bytes/disk/directory.ts';
+import { openFile } from '../../bytes/disk/source.ts';
+import { stageFile } from '../../bytes/disk/staging.ts';
+import { isTemporaryName, withFinalNames } from '../../bytes/disk/temporary-name.ts';
+import { ToolError, UsageError } from '../../errors.ts';
+import type { Context } from '../../input/context.ts';
+import { childOf } from '../../input/folder-entry.ts';
+import { isS3Url } from '../../input/s3/url.ts';
+import { assertOutputName } from '../output-name.ts';
+import { NAME_START } from './name.ts';
+
+const FILE_MODE = 0o600;
+const DIRECTORY_MODE = 0o700;
+
+/** Reads a stored file, and throws unless it is the one that was sent. */
+export type StoredCheck = (chunks: AsyncIterable<Uint8Array>) => Promise<void>;
+
+/** A part of a file that a killed job has left. */
+export interface Leftover {
+  /** The name that the file would have had. */
+  name: string;
+  remove(): Promise<void>;
+}
+
+export interface BackupDestination {
+  /** Stores and checks a file. It appears under its name only as a whole, and does not stay if the check fails. */
+  store(name: string, content: Extent, check: StoredCheck): Promise<void>;
+  /** Removes a file. A missing one is not an error, because another job may have removed it. */
+  remove(name: string): Promise<void>;
+  leftovers(): Promise<Leftover[]>;
+}
+
+/** Throws `usage` for a URL of another scheme, and for a name that stands for a stream or an archive. */
+export async function openDestination(path: string, context: Context): Promise<BackupDestination> {
+  if (isS3Url(path)) return await inS3(path, context);
+  if (path === '') throw new UsageError('usage', 'the destination is empty');
+  assertOutputName(path, 'plain', 'backup');
+  return inDirectory(path, context);
+}
+
+function inDirectory(directory: string, { disk, signal }: Context): BackupDestination {
+  const unless = (code: 'io.not-found' | 'io.exists', run: () => void): void => {
+    try {
+      run();
+    } catch (error) {
+      if (!(error instanceof ToolError) || error.code !== code) throw error;
+    }
+  };
+  const create = (path: string): void => {
+    if (isDirectory(path)) return;
+    create(dirname(path));
+    unless('io.exists', () => disk.makeDirectory(path, DIRECTORY_MODE));
+    disk.syncDirectory(dirname(path));
+  };
+  const remove = async (name: string): Promise<void> =>
+    unless('io.not-found', () => disk.remove(childOf(directory, name)));
+  return {
+    async store(name, content, check) {
+      create(resolve(directory));
+      using staged = stageFile(disk, childOf(directory, name), { mode: FILE_MODE });
+      let size = 0;
+      for await (const chunk of extentChunks(content, { signal })) {
+        staged.write(chunk, size);
+        size += chunk.length;
+      }
+      staged.seal();
+      using stored = openFile(staged.temporary);
+      await check(extentChunks(stored, { signal }));
+      staged.commitNew();
+    },
+    remove,
+    leftovers: async () =>
+      listNames(directory)
+        .filter(isTemporaryName)
+        .map((name) => ({ name: withFinalNames(name), remove: () => remove(name) })),
+  };
+}
+
+async function inS3(prefix: string, context: Context): Promise<BackupDestination> {
+  const { readObject } = await import('../../input/s3/read.ts');
+  const { abortUpload, listUploads, removeObject, writeObject } = await import('../../input/s3/write.ts');
+  return {
+    async store(name, content, check) {
+      const url = childOf(prefix, name);
+      try {
+        await writeObject(url, content, context);
+        await check(readObject(url, context));
+      } catch (error) {
+        // The name is this job's own. A failed request can still have created the object.
+        await removeObject(url, context).catch(() => context.log.info({ url }, 'cannot remove the object'));
+        throw error;
+      }
+    },
+    remove: (name) => removeObject(childOf(prefix, name), context),
+    async leftovers() {
+      const start = childOf(prefix, NAME_START);
+      return (await listUploads(start, context)).map((upload) => ({
+        name: upload.url.slice(start.length - NAME_START.length),
+        remove: () => abortUpload(upload, context),
+      }));
+    },
+  };
+}

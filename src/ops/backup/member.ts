@@ -1,0 +1,88 @@
+/** Chooses the members from which a backup may be taken. */
+import { type EndpointOptions, withClient } from '../../client/with-client.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
+
+/** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
+const ANSWER_TIMEOUT_MS = 10_000;
+
+export interface HealthyMember {
+  endpoint: string;
+  clusterId: bigint;
+  memberId: bigint;
+  /** Revision of the cluster. A later backup of this member has at least this revision. */
+  revision: number;
+  /** The alarms that etcd reports, in its words. */
+  alarms: string[];
+}
+
+/**
+ * Returns the facts of a voting member that has a leader and has applied all committed writes. An alarm is no
+ * obstacle: a full cluster needs its backup most, and the check of the backup finds CORRUPT. Throws `rpc.status` or
+ * `backup.unhealthy`.
+ */
+function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): Promise<HealthyMember> {
+  const options = { timeoutMs: ANSWER_TIMEOUT_MS };
+  return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
+    const { leader, isLearner, errors } = await client.call('Status', {}, options);
+    if (leader === 0n || isLearner)
+      throw new ToolError(
+        'backup.unhealthy',
+        `${server.endpoint} ${isLearner ? 'is a learner' : 'has no leader'}`,
+        {
+          hint: `to save it as it is: etcdkit snapshot save --endpoints ${server.endpoint} -o backup.db`,
+        },
+      );
+    // A linearizable read waits until the member has caught up with the leader.
+    const { header } = await client.call('Range', { key: Uint8Array.of(0), countOnly: true }, options);
+    const { clusterId = 0n, memberId = 0n, revision = 0 } = header ?? {};
+    return {
+      endpoint: server.endpoint,
+      clusterId,
+      memberId,
+      revision,
+      alarms: errors.map((text) => text.trim()),
+    };
+  });
+}
+
+/** The errors after which another member may succeed. */
+const MEMBER_FAILURES: readonly ErrorCode[] = [
+  'rpc.status',
+  'bundle.member',
+  'backup.unhealthy',
+  'backup.short',
+  'backup.digest',
+  'backup.digest-missing',
+];
+
+/** Returns an error that concerns only one member, and rethrows any other. */
+export function failureOfMember(error: unknown): ToolError {
+  if (error instanceof ToolError && MEMBER_FAILURES.includes(error.code)) return error;
+  throw error;
+}
+
+/**
+ * Asks all endpoints, and returns the healthy members in their order, and an error for each other one. A wiped member
+ * can start a cluster of its own, so only the cluster with the most members counts, or else the one with more writes.
+ */
+export async function chooseMembers(
+  server: EndpointOptions,
+  signal: AbortSignal | undefined,
+): Promise<{ members: HealthyMember[]; errors: ToolError[] }> {
+  const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
+  const answers = await Promise.all(
+    endpoints.map((endpoint) => probeMember({ ...server, endpoint }, signal).catch(failureOfMember)),
+  );
+  const healthy = answers.flatMap((answer) => (answer instanceof ToolError ? [] : answer));
+  const errors = answers.filter((answer) => answer instanceof ToolError);
+  const peersOf = (member: HealthyMember): HealthyMember[] =>
+    healthy.filter((one) => one.clusterId === member.clusterId);
+  const [best] = healthy.toSorted((a, b) => peersOf(b).length - peersOf(a).length || b.revision - a.revision);
+  const members = best ? peersOf(best) : [];
+  for (const { endpoint, clusterId } of healthy.filter((one) => !members.includes(one)))
+    errors.push(
+      new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
+    );
+  return { members, errors };
+}

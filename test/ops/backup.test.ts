@@ -1,0 +1,191 @@
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { ToolError } from '../../src/errors.ts';
+import { type Context, plainContext } from '../../src/input/context.ts';
+import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
+import { formatBackupName } from '../../src/ops/backup/name.ts';
+import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { plantMember } from '../check/directories.ts';
+import { type BackupSource, startBackupSource } from '../support/backup-source.ts';
+import { faultyDisk, hastyDisk, watchedDisk } from '../support/faulty-disk.ts';
+import { IDENTITY, RECIPIENT, verifyAll, writeFiles } from '../support/layouts.ts';
+import { S3Stub, sendError } from '../support/s3-stub.ts';
+import { scratch } from '../support/scratch.ts';
+import { HANG_MS } from '../support/tier.ts';
+
+function run(
+  { endpoint }: BackupSource,
+  destination: string,
+  options: Partial<BackupOptions> = {},
+  over: Partial<Context> = {},
+): Promise<BackupReport> {
+  const context = plainContext({ disk: hastyDisk(), networkTimeoutMs: 0, ...over });
+  return takeBackup({ endpoint, destination, keep: 1, dialTimeoutMs: HANG_MS, ...options }, context);
+}
+
+const nameOf = (clusterId: bigint, timeMs = 0): string =>
+  formatBackupName({ clusterId, timeMs, revision: 2 }, false);
+
+test('keeps the newest backups of the cluster, and every file that it did not name', async (t) => {
+  const source = await startBackupSource(t);
+  const others = ['etcd-1.db.gz', nameOf(8n), `${nameOf(7n)}.keep`, `copy-${nameOf(7n)}`];
+  const folder = writeFiles(scratch(t), Object.fromEntries(others.map((name) => [name, Buffer.alloc(1)])));
+  // The clock was wrong once.
+  writeFiles(folder, { [nameOf(7n, Date.UTC(2999, 0))]: Buffer.alloc(1) });
+  const names: string[] = [];
+  for (source.revision = 8; source.revision <= 10; source.revision++)
+    names.push(basename((await run(source, folder, { keep: 2 })).path));
+  assert.deepEqual(readdirSync(folder), [...others, ...names.slice(1)].sort());
+  assert.equal(statSync(join(folder, names[2]!)).mode & 0o777, 0o600);
+});
+
+test('encrypts, and reads the result back without the secret key', async (t) => {
+  const { path } = await run(await startBackupSource(t), join(scratch(t), 'a', 'b'), {
+    recipients: [RECIPIENT],
+  });
+  assert.equal((await verifySnapshot(path, {}, plainContext())).verdict, 'UNCHECKED');
+  assert.equal((await verifySnapshot(path, {}, plainContext({ identities: [IDENTITY] }))).verdict, 'GOOD');
+});
+
+test('rejects a secret key as a recipient without repeating it, and a data directory', async (t) => {
+  const source = await startBackupSource(t);
+  const folder = scratch(t);
+  await assert.rejects(run(source, folder, { recipients: [IDENTITY] }), {
+    message: 'recipient 1 is not a public key of age',
+  });
+  plantMember(folder);
+  await assert.rejects(run(source, folder), { code: 'restore.target-exists' });
+});
+
+test('prunes nothing for as long as a stored backup has a higher revision', async (t) => {
+  const source = await startBackupSource(t, { revision: 9 });
+  const folder = scratch(t);
+  await run(source, folder);
+  for (source.revision = 3; source.revision <= 4; source.revision++)
+    assert.equal((await run(source, folder)).failure?.code, 'backup.regressed');
+  assert.equal(readdirSync(folder).length, 3);
+});
+
+test('passes over a member without a leader, and one with a damaged database', async (t) => {
+  const [first, ...others] = await Promise.all(
+    [{ leader: 0n }, { isDamaged: true }, {}].map((over) => startBackupSource(t, over)),
+  );
+  const { endpoint, warnings } = await run(first!, scratch(t), {
+    fallbacks: others.map((one) => one.endpoint),
+  });
+  assert.deepEqual([endpoint, warnings.length], [others[1]!.endpoint, 2]);
+  await assert.rejects(run(first!, scratch(t)), { code: 'backup.unhealthy' });
+});
+
+test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
+  const [wiped, old] = [
+    await startBackupSource(t, { clusterId: 8n, revision: 3 }),
+    await startBackupSource(t),
+  ];
+  const folder = scratch(t);
+  assert.equal((await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId, old.clusterId);
+  assert.match((await run(wiped, folder)).warnings.join(), /may be new or wiped/);
+});
+
+test('keeps a damaged backup under another name, and prunes nothing', async (t) => {
+  const source = await startBackupSource(t);
+  const folder = scratch(t);
+  await run(source, folder);
+  source.isDamaged = true;
+  await assert.rejects(run(source, folder), { name: 'CorruptError' });
+  assert.deepEqual(
+    readdirSync(folder)
+      .map((name) => name.split('.').at(-1)!)
+      .sort(),
+    ['damaged', 'gz'],
+  );
+});
+
+test('a job that another one overtakes neither removes its backup nor reports a lower revision', async (t) => {
+  const source = await startBackupSource(t);
+  const folder = scratch(t);
+  await run(source, folder);
+  source.beforeSending = () => {
+    Object.assign(source, { revision: 6, beforeSending: async () => {} });
+    return run(source, folder);
+  };
+  assert.equal((await run(source, folder)).failure, undefined);
+  assert.deepEqual(
+    (await verifyAll([folder])).backups.map(({ revision }) => revision).sort((a, b) => a! - b!),
+    [5, 6],
+  );
+});
+
+for (const kind of ['fail once', 'fill up', 'go dead'] as const) {
+  test(`loses no backup and leaves no partial one if the disk starts to ${kind} at any step`, async (t) => {
+    const source = await startBackupSource(t);
+    const [before, root] = [scratch(t), scratch(t)];
+    const old = basename((await run(source, before)).path);
+    for (let at = 1, callCount = Infinity; at <= callCount; at++) {
+      const folder = join(root, String(at));
+      cpSync(before, folder, { recursive: true });
+      const onCall = ({ number }: { number: number }): void => void (callCount = number);
+      const disk = faultyDisk({ kind, at, isHalf: true }, { disk: hastyDisk(), onCall });
+      const result = await run(source, folder, {}, { disk }).catch((error: unknown) => error);
+      const names = readdirSync(folder);
+      const hasFailed = result instanceof Error;
+      if (hasFailed) assert.ok(result instanceof ToolError && names.includes(old), `${at}: ${result.stack}`);
+      if (kind !== 'go dead' && hasFailed) assert.ok(!names.some((name) => name.startsWith('.')), String(at));
+      assert.equal((await verifyAll([folder])).outcome, 'good', String(at));
+      if (hasFailed) callCount = Infinity;
+    }
+  });
+}
+
+test('does not keep a file that the disk has changed', async (t) => {
+  const folder = scratch(t);
+  const disk = watchedDisk((call, write) => {
+    if (call.path.startsWith(folder)) call.bytes?.fill(1, 50, 51);
+    return write();
+  });
+  await assert.rejects(run(await startBackupSource(t), folder, {}, { disk }), { code: 'backup.stored' });
+  assert.deepEqual(readdirSync(folder), []);
+});
+
+test('loses no backup in a bucket if the credentials expire at any request', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  await run(source, 's3://bucket/etcd');
+  const [old] = stub.objects;
+  const count = stub.requests.splice(0).length;
+  for (let at = 1; at <= count + 1; at++) {
+    stub.intercept = (_, response) => stub.requests.length >= at && sendError(response, 400, 'ExpiredToken');
+    const result = await run(source, 's3://bucket/etcd').catch((error: ToolError) => ({ failure: error }));
+    assert.equal(stub.objects.has(old![0]), result.failure !== undefined, String(at));
+    stub.intercept = () => false;
+    assert.equal((await verifyAll(['s3://bucket/etcd/'])).outcome, 'good');
+    stub.requests.length = 0;
+    stub.objects.clear();
+    stub.objects.set(...old!);
+  }
+});
+
+test('removes an object that the server has changed, and prunes nothing', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  const { path } = await run(source, 's3://bucket/');
+  stub.intercept = ({ key }) => stub.objects.get(key)?.fill(0, 100, 110) === null;
+  await assert.rejects(run(source, 's3://bucket/'), { code: 'backup.stored' });
+  assert.deepEqual([...stub.objects.keys()], [basename(path)]);
+});
+
+test('removes the leftovers of its own killed jobs after a day', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  const names = [nameOf(7n), nameOf(7n, Date.now()), nameOf(8n)];
+  for (const name of names) stub.uploads.set(name, { key: `etcd/${name}`, parts: [] });
+  await run(source, 's3://bucket/etcd/');
+  assert.deepEqual([...stub.uploads.keys()], names.slice(1));
+
+  const hidden = names.map((name) => `.${name}.etcdkit-1-0123abcd`);
+  const folder = writeFiles(scratch(t), Object.fromEntries(hidden.map((name) => [name, Buffer.alloc(1)])));
+  const { path } = await run(source, folder);
+  assert.deepEqual(readdirSync(folder), [...hidden.slice(1), basename(path)].sort());
+});

@@ -1,0 +1,49 @@
+/** A member from which `backup` can take backups. A test sets its state. */
+import type { TestContext } from 'node:test';
+import { rangeResponse } from '../../src/format/proto/kvpb.ts';
+import { statusResponse } from '../../src/format/proto/maintenance-service.ts';
+import { buildDatabase, put, sealed } from '../store/database-builder.ts';
+import { sendBackup, startSnapshotServer } from './snapshot-server.ts';
+
+export interface BackupSource {
+  endpoint: string;
+  clusterId: bigint;
+  leader: bigint;
+  revision: number;
+  /** Whether its last record contradicts itself. */
+  isDamaged: boolean;
+  /** Runs after the state for a backup is fixed, and before it is sent. */
+  beforeSending: () => Promise<unknown>;
+}
+
+export async function startBackupSource(
+  t: TestContext,
+  over: Partial<BackupSource> = {},
+): Promise<BackupSource> {
+  const source = {
+    clusterId: 7n,
+    leader: 1n,
+    revision: 5,
+    isDamaged: false,
+    beforeSending: async () => {},
+    ...over,
+  };
+  const header = (): object => ({ clusterId: source.clusterId, memberId: 1n, revision: source.revision });
+  const { server, endpoint } = await startSnapshotServer(
+    async (stream) => {
+      const { revision, isDamaged } = source;
+      const records = [put(2, 'a'), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
+      for (let main = 4; main <= revision; main++) records.push(put(main, `k${main}`));
+      const backup = sealed(buildDatabase({ records }));
+      await source.beforeSending();
+      await sendBackup(stream, { database: backup.subarray(0, -32), digest: backup.subarray(-32) });
+    },
+    {
+      '/etcdserverpb.Maintenance/Status': () =>
+        statusResponse.encode({ header: header(), leader: source.leader }),
+      '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
+    },
+  );
+  t.after(() => server.close({ graceMs: 0 }));
+  return Object.assign(source, { endpoint });
+}
