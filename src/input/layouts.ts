@@ -19,7 +19,7 @@ export interface BackupLayout {
   };
 }
 
-const GARDENER_NAME = /^(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\..+)?$/;
+const GARDENER_NAME = /^(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';

@@ -41,11 +41,13 @@ export function fullsToTry(
 ): GardenerFile[] {
   const earlier = fulls.filter((full) => full.revision <= revision && full.timeMs <= timeMs).reverse();
   const [best] = earlier;
+  // After a restore, older deltas can hold the same revisions of an abandoned history.
+  const newest = fulls.slice(-1).filter((full) => full.revision > revision);
   // The last revisions before a full backup are in no delta, but in the history of that backup.
   const later = fulls.slice(best ? fulls.indexOf(best) : 0).find((full) => full.revision > revision);
-  if (!later || best?.revision === revision) return earlier;
   const isInDelta = deltas.some((delta) => delta.firstRevision <= revision && revision <= delta.revision);
-  return best && isInDelta ? earlier : [later];
+  const others = !later || best?.revision === revision || (best && isInDelta) ? earlier : [later];
+  return [...new Set([...newest, ...others])];
 }
 
 /**

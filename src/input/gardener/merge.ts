@@ -76,11 +76,16 @@ export async function mergeGardener(job: MergeJob, context: Context): Promise<Me
   const merge = new Merge(job, context);
   using bases = disposableList<Base>();
   let fallback: string | undefined;
-  for (const file of merge.candidates()) {
+  const candidates = merge.candidates();
+  for (const file of candidates) {
     const plain = await job.open(file.path).catch((error: unknown) => merge.addDamage(error, file));
     merge.findings.push(...(plain?.damage ?? []));
     fallback ??= plain?.path;
     const base = plain && (await merge.openBase(file, plain.path));
+    if (base && merge.isCompactedBeyondLimit(base) && file !== candidates.at(-1)) {
+      base[Symbol.dispose]();
+      continue;
+    }
     if (base) bases.push(base);
     if (base && !base.damage) break;
   }
@@ -137,6 +142,10 @@ class Merge {
         hint: 'pass a revision instead',
       },
     );
+  }
+
+  isCompactedBeyondLimit({ history }: Base): boolean {
+    return history.compactRevision > this.#limit.revision;
   }
 
   /** Records an error about the content of a file, and rethrows any other error. */

@@ -69,6 +69,12 @@ const later = (files: Files): Files =>
 type Row = readonly [title: string, files: Files[], verify: string, recovered: string, until?: Until];
 const ROWS: readonly Row[] = [
   ['overlapping deltas', [full(5), delta(4, 7), delta(6, 9), delta(10, 12)], 'good', 'CONSISTENT 12'],
+  [
+    'a delta with a longer name',
+    [full(5), { [gardenerName('Incr', 6, 6, ' (1)')]: deltaOf([eventAt(6)]) }],
+    'good',
+    'CONSISTENT 6',
+  ],
   ['a missing delta', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7'],
   ['a missing first delta', [full(5), delta(10, 12)], 'damage', 'PARTIAL 5'],
   ['a cut last delta', [full(5), delta(6, 7), cut(delta(8, 9))], 'damage', 'PARTIAL 7'],
@@ -152,6 +158,13 @@ const ROWS: readonly Row[] = [
     { revision: 5 },
   ],
   [
+    'a revision that the newest full backup has compacted',
+    [full(3), delta(4, 6), compacted(8), delta(9, 12)],
+    'good',
+    'CONSISTENT 5',
+    { revision: 5 },
+  ],
+  [
     'a revision that no delta has',
     [full(3), delta(4, 6), full(8), delta(9, 12)],
     'good',
@@ -190,6 +203,21 @@ for (const [title, files, outcome, recovered, until] of ROWS) {
     await assert.rejects(restoreSnapshot(folder, { target, until }, context), { name: 'CorruptError' });
   });
 }
+
+test('reads a revision from the newest history, not from the deltas before a restore', async (t) => {
+  const abandoned = delta(4, 5, [eventAt(4, 'old'), eventAt(5, 'old')]);
+  const output = join(scratch(t), 'out.db');
+  await recover(
+    [folderOf(t, full(3), abandoned, later(full(8)))],
+    { until: { revision: 5 }, output },
+    context,
+  );
+  const records = [...readDatabaseRows(output)].filter(([name]) => name.startsWith('key/'));
+  assert.deepEqual(
+    records.map(([, value]) => value.includes('payload')),
+    [true, true, true, true],
+  );
+});
 
 test('writes the rows of a compacted cluster, and a row for each new lease', async (t) => {
   const lease = 2n ** 62n + 1n;
