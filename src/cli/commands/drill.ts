@@ -1,6 +1,7 @@
 /** The `drill` command. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
+import { UsageError } from '../../errors.ts';
 import type { DrillReport } from '../../ops/drill.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
@@ -45,6 +46,8 @@ export const drill = defineCommand({
 
 async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags } = call;
+  if (flags.etcd === '')
+    throw new UsageError('usage', '--etcd must not be empty', { hint: 'pass the path of an etcd program' });
   const print = choosePrinter(call);
   const options = {
     etcd: flags.etcd,
