@@ -144,12 +144,14 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
   const lastWrites = lastWritesOf(rows, revision);
   for (const one of witnesses.wals) {
     const { wal, member } = one;
-    // An empty WAL has no content that could tie it to its copy.
-    const isEmptyCopy =
-      wal.spans().length === 0 &&
-      witness?.member?.wal?.wal.spans().length === 0 &&
+    // A WAL without writes has no content that could tie it to its copy.
+    const original = witness?.member?.wal?.wal;
+    const isUnusedCopy =
+      original?.lastIndex === wal.lastIndex &&
+      [wal, original].every((one) => !hasPutUpTo(one, one.lastIndex)) &&
+      compareWals(wal, original) !== 'different' &&
       witnesses.databases.some((other) => other.member === member && isCopy(other, witness));
-    const isOwn = member !== undefined && (member === witness?.member || isEmptyCopy);
+    const isOwn = member !== undefined && (member === witness?.member || isUnusedCopy);
     const isForeign = schemaTraitsOf(schema).keepsBucketsCurrent && isForeignWal({ schema, wal });
     const isTied =
       source.index === 0
