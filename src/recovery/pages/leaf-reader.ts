@@ -69,11 +69,12 @@ export class LeafReader {
     if (valueEnd > end || view.decodeRevision(bytes, keyStart, leaf.keySize(i))) return undefined;
     // A record that was cut before its lease would still decode. The next revision key or the padding begins with 0.
     const hasBadEnd = valueEnd < end && bytes[valueEnd] !== 0;
-    // A stale overflow page has other bytes in place of the padding.
-    if (hasBadEnd && (i < count - 1 || leaf.overflow === 0)) return undefined;
+    const hasBadSize = i < count - 1 && leaf.keyStart(i + 1) !== valueEnd;
+    // A stale overflow page has other bytes in their place.
+    if (hasBadEnd && (hasBadSize || leaf.overflow === 0)) return undefined;
     if (view.decodeValue(bytes, valueStart, valueEnd) || !isPlausible(view)) return undefined;
     // A damaged size can make any record look like the empty one of `--bump-revision`.
-    if (view.isEmpty && i < count - 1 && leaf.keyStart(i + 1) !== valueEnd) return undefined;
+    if (view.isEmpty && hasBadSize) return undefined;
     const offset = leaf.fileOffset(valueStart);
     const size = valueEnd - valueStart;
     const { sectors, digest } = this.#origin;
