@@ -167,9 +167,9 @@ async function addFolder(
     const known = knownReasonOf([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
     const reason = reasonToSkip(name);
     if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
+    else if (parseGardenerName(name)) parts.push(entry);
     else if (entry.isDirectory) directories.push(entry);
     else if (reason) list.skipped.push({ path, reason });
-    else if (parseGardenerName(name)) parts.push(entry);
     else list.backups.push({ path, sizeBytes, modifiedMs });
   }
   const expected = layout?.folder?.backup;
@@ -225,17 +225,18 @@ function newestTimeOf(entries: readonly FolderEntry[]): number | undefined {
 
 /** Returns the older full backups, and then the folder, which stands for the newest one and the deltas. */
 function gardenerBackups(folder: string, parts: readonly FolderEntry[]): ListedBackup[] {
-  const { fulls, deltas } = gardenerFilesOf(folder, parts);
+  const { fulls, deltas, unfinished } = gardenerFilesOf(folder, parts);
   const single = ({ path, sizeBytes, modifiedMs }: ListedBackup): ListedBackup => ({
     path,
     sizeBytes,
     modifiedMs,
   });
-  if (deltas.length === 0) return fulls.map(single);
-  const sizeBytes = [...fulls.slice(-1), ...deltas].reduce((sum, file) => sum + (file.sizeBytes ?? 0), 0);
+  if (deltas.length + unfinished.length === 0) return fulls.map(single);
+  const files = [...fulls.slice(-1), ...deltas].sort((a, b) => a.timeMs - b.timeMs);
+  const sizeBytes = files.reduce((sum, file) => sum + (file.sizeBytes ?? 0), 0);
   return [
     ...fulls.slice(0, -1).map((full) => ({ ...single(full), isSuperseded: true })),
-    { path: folder, sizeBytes, modifiedMs: newestTimeOf(parts), parts },
+    { path: folder, sizeBytes, modifiedMs: files.at(-1)!.modifiedMs, parts },
   ];
 }
 

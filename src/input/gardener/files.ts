@@ -9,23 +9,34 @@ export interface GardenerFile extends FolderEntry, GardenerName {
 }
 
 /** Each list is sorted by time. */
-export type GardenerFiles = Record<'fulls' | 'deltas', GardenerFile[]>;
+export interface GardenerFiles {
+  fulls: GardenerFile[];
+  deltas: GardenerFile[];
+  /** Folders with the chunks of an upload that is newer than all files. It has failed, or is still running. */
+  unfinished: GardenerFile[];
+}
 
-/** Returns the full backups and the deltas among the entries. */
+/** Sorts the entries that have a name of gardener by their kind. */
 export function gardenerFilesOf(folder: string, entries: readonly FolderEntry[]): GardenerFiles {
-  const files = entries
+  const named = entries
     .flatMap((entry) => {
-      const name = entry.isDirectory ? undefined : parseGardenerName(basename(entry.name));
+      const name = parseGardenerName(basename(entry.name));
       return name ? { ...entry, ...name, path: childOf(folder, entry.name) } : [];
     })
     .sort((a, b) => a.timeMs - b.timeMs || a.revision - b.revision);
-  return { fulls: files.filter(({ isFull }) => isFull), deltas: files.filter(({ isFull }) => !isFull) };
+  const files = named.filter(({ isDirectory }) => !isDirectory);
+  const lastMs = files.at(-1)?.timeMs ?? Infinity;
+  return {
+    fulls: files.filter(({ isFull }) => isFull),
+    deltas: files.filter(({ isFull }) => !isFull),
+    unfinished: named.filter(({ timeMs }) => timeMs > lastMs),
+  };
 }
 
 /** Returns the files of gardener in a folder, or undefined if it has none. */
 export function gardenerPartsOf({ path, entries, isMember }: Folder): GardenerFile[] | undefined {
-  const { fulls, deltas } = gardenerFilesOf(path, entries);
-  return fulls.length + deltas.length > 0 && !isMember ? [...fulls, ...deltas] : undefined;
+  const { fulls, deltas, unfinished } = gardenerFilesOf(path, entries);
+  return fulls.length + deltas.length > 0 && !isMember ? [...fulls, ...deltas, ...unfinished] : undefined;
 }
 
 /** The point to stop at. A field is infinite if it is not set. */

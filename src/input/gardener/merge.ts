@@ -31,6 +31,9 @@ import {
 } from './files.ts';
 import { DeltaHistory } from './history.ts';
 
+/** Time after which an upload counts as failed. */
+const UPLOAD_MS_MAX = 3_600_000;
+
 export interface MergeOptions {
   /** The files to use, if not all of the folder. */
   parts?: readonly FolderEntry[] | undefined;
@@ -187,7 +190,7 @@ class Merge {
     const fullDamage = this.#fullDamage.map((message) =>
       damage ? `${message}; any value may be wrong` : `${message}; ${file.name} is used instead`,
     );
-    const losses = [...fullDamage, ...this.#lostEnd(file, revision)];
+    const losses = [...fullDamage, ...this.#lostEnd(file, revision), ...this.#lostUpload(history)];
     const isByTime = this.#limit.timeMs < Infinity;
     if (isByTime) this.#notePoint(revision);
     if (revision === baseRevision && losses.length === 0) return { path: database.path, findings };
@@ -290,6 +293,18 @@ class Merge {
     const message = `the result ends at revision ${revision}, but ${furthest.path} has ${furthest.revision}: ${reason}`;
     this.findings.push({ code: 'delta.gap', severity: 'lossy', message, where: { file: this.#job.folder } });
     return [message, ...conflicts];
+  }
+
+  /** Reports the newest unfinished upload, unless the result has reached its limit. Returns the sentences. */
+  #lostUpload(history: DeltaHistory): string[] {
+    const upload = this.#files.unfinished.at(-1);
+    if (!upload || upload.revision === history.revision || this.#isAtLimit(history)) return [];
+    const message = `the upload of ${upload.path} has not finished, so the result ends at revision ${history.revision}`;
+    // The nightly check must not fail because it runs at the same time as an upload.
+    const isRunning = this.#job.checksAllDeltas && Math.abs(Date.now() - upload.timeMs) < UPLOAD_MS_MAX;
+    const severity = isRunning ? 'note' : 'lossy';
+    this.findings.push({ code: 'delta.gap', severity, message, where: { file: upload.path } });
+    return isRunning ? [] : [message];
   }
 
   #notePoint(revision: number): void {

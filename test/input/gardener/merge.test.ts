@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -66,6 +66,10 @@ const at = (revision: number): Until => ({ timeMs: (EPOCH_SECONDS + revision) * 
 const later = (files: Files): Files =>
   Object.fromEntries(Object.entries(files).map(([name, bytes]) => [name.replace('-17724', '-17725'), bytes]));
 
+/** Turns each file into the first chunk of its upload. */
+const chunked = (files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, bytes]) => [`${name}/0000000001`, bytes]));
+
 type Row = readonly [title: string, files: Files[], verify: string, recovered: string, until?: Until];
 const ROWS: readonly Row[] = [
   ['overlapping deltas', [full(5), delta(4, 7), delta(6, 9), delta(10, 12)], 'good', 'CONSISTENT 12'],
@@ -76,6 +80,10 @@ const ROWS: readonly Row[] = [
     'CONSISTENT 6',
   ],
   ['a missing delta', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7'],
+  ['an unfinished last delta', [full(5), delta(6, 7), chunked(delta(8, 9))], 'damage', 'PARTIAL 7'],
+  ['an unfinished full backup', [full(5), chunked(full(9))], 'damage', 'PARTIAL 5'],
+  ['an unfinished full backup after a restore', [full(5), chunked(later(full(3)))], 'damage', 'PARTIAL 5'],
+  ['an upload that was repeated', [full(5), chunked(delta(6, 7)), delta(6, 9)], 'good', 'CONSISTENT 9'],
   ['a missing first delta', [full(5), delta(10, 12)], 'damage', 'PARTIAL 5'],
   ['a cut last delta', [full(5), delta(6, 7), cut(delta(8, 9))], 'damage', 'PARTIAL 7'],
   ['a cut delta that another one covers', [full(5), cut(delta(6, 7)), delta(6, 9)], 'damage', 'CONSISTENT 9'],
@@ -275,6 +283,19 @@ test('joins the subfolders of the first layout, from any folder above them', asy
   }
 });
 
+test('lets verify pass while an upload is running, but not a recovery', async (t) => {
+  t.mock.method(Date, 'now', () => (EPOCH_SECONDS + 60) * 1000);
+  const folder = folderOf(t, full(5), chunked(delta(6, 9)));
+  assert.equal((await verifyAll([folder])).outcome, 'good');
+  assert.equal((await recover([folder], {}, context)).verdict, 'PARTIAL');
+});
+
+test('takes the age of a folder from its last file', async (t) => {
+  const folder = folderOf(t, full(5), delta(6, 9));
+  utimesSync(join(folder, gardenerName('Incr', 6, 9)), 1, 1);
+  assert.equal((await verifyAll([folder])).newest?.modifiedMs, 1000);
+});
+
 test('refuses to combine deltas with another input, which the audit could not compare with them', async (t) => {
   const other = join(folderOf(t, { 'a.db': sealed(buildDatabase({ records: recordsTo(9) })) }), 'a.db');
   await assert.rejects(recover([folderOf(t, full(5), delta(6, 9)), other], {}, context), {
@@ -284,7 +305,7 @@ test('refuses to combine deltas with another input, which the audit could not co
 
 test('reads a delta with any suffix, and names the entries that a restore does not read', async (t) => {
   const others = {
-    'Incr-8-9-1772442009/0001': Buffer.alloc(1),
+    'old/0001': Buffer.alloc(1),
     'Incr-6-7-1772442007.packed': deltaOf([eventAt(6), eventAt(7)]),
   };
   const notices: string[] = [];
@@ -294,5 +315,5 @@ test('reads a delta with any suffix, and names the entries that a restore does n
     (await restoreSnapshot(folderOf(t, full(5), others), { target }, noticing)).origin?.revision,
     7,
   );
-  assert.match(notices.join(), /Incr-8-9-1772442009 is not read/);
+  assert.match(notices.join(), /old is not read/);
 });
