@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { Agent } from 'node:https';
+import { BlockList, isIP } from 'node:net';
 import { homedir } from 'node:os';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import { formatDuration } from '../../bytes/text/duration.ts';
@@ -15,6 +16,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 /** Twelve days. The SDK adds to a timeout, and a timer overflows at twice this value. */
 const TIMEOUT_MS_MAX = 2 ** 30;
 const DEFAULT_REGION = 'us-east-1';
+const PROXY_STATUS = 407;
 
 export interface S3Connection {
   sdk: typeof Sdk;
@@ -49,6 +51,10 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
   const sdk = await import('./sdk-package.ts');
   const { configFile, credentialsFile } = await sdk.loadSharedConfigFiles({ ignoreCache: true });
   const name = sdk.getProfileName({});
+  if (process.env['AWS_PROFILE'] && !configFile[name] && !credentialsFile[name])
+    throw new ToolError('s3.failed', `there is no AWS profile "${name}"`, {
+      hint: 'set AWS_PROFILE to a profile in ~/.aws/config, or unset it',
+    });
   const profile = { ...configFile[name], ...credentialsFile[name] };
   const services = configFile[`services.${profile['services']}`];
   const variable = (...names: string[]): string | undefined =>
@@ -90,7 +96,7 @@ function readCa(path: string | undefined): { ca?: Buffer } {
 /** Returns the URL of the proxy, or an empty string. Throws if it is invalid, without repeating its password. */
 function proxyFor(sdk: typeof Sdk, endpoint: string): string {
   const found = sdk.getProxyForUrl(endpoint);
-  if (found === '') return found;
+  if (found === '' || isInDirectRange(endpoint)) return '';
   // As in curl and Go, a proxy without a scheme speaks plain HTTP. The package assumes the scheme of the endpoint.
   const proxy = Object.values(process.env).includes(found) ? found : found.replace(/^https:/, 'http:');
   try {
@@ -102,6 +108,20 @@ function proxyFor(sdk: typeof Sdk, endpoint: string): string {
       hint: 'percent-encode the special characters in its password',
     });
   }
+}
+
+/** Returns whether `NO_PROXY` has a range such as `10.0.0.0/8` with the endpoint's address. The package knows only names. */
+function isInDirectRange(endpoint: string): boolean {
+  const address = new URL(endpoint).hostname.replaceAll(/[[\]]/g, '');
+  const version = isIP(address);
+  if (version === 0) return false;
+  const [family, bitsMax] = version === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const);
+  const ranges = new BlockList();
+  for (const item of (process.env['no_proxy'] || process.env['NO_PROXY'] || '').split(/[,\s]/)) {
+    const [, network = '', bits] = /^(.+)\/(\d+)$/.exec(item) ?? [];
+    if (isIP(network) === version && Number(bits) <= bitsMax) ranges.addSubnet(network, Number(bits), family);
+  }
+  return ranges.check(address, family);
 }
 
 /** The SDK ignores the settings for a CA and for a proxy. */
@@ -143,6 +163,12 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
   [/^(?:Credentials|Token)ProviderError$/, 'io.permission', 'no credentials were found', CREDENTIALS_HINT],
   [/^Invalid\w*(?:KeyId|Token)|^Signature/, 'io.permission', 'the credentials are wrong', CREDENTIALS_HINT],
   [/^AccessDenied/, 'io.permission', 'access is denied', 'check the policy of the bucket; see docs/s3.md'],
+  [
+    /^ProxyAuthenticationRequired$/,
+    'io.permission',
+    'the proxy wants a password',
+    'add it to the URL of the proxy',
+  ],
   [/CERT|SIGNATURE$/, 's3.failed', 'the certificate of the server is not trusted', 'set AWS_CA_BUNDLE'],
   [/^(?:ECONNRESET|EPIPE)$/, 's3.failed', 'the connection was closed', ENDPOINT_HINT],
   [
@@ -157,14 +183,15 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
 export function s3Error(error: unknown, doing: string, timeoutMs: number, signal?: AbortSignal): ToolError {
   if (signal?.aborted) return new ToolError('interrupted', 'interrupted');
   if (error instanceof ToolError) return error;
-  const { name = '', code: cause = name, $metadata } = error as S3Failure;
+  const { name = '', code: reported = name, $metadata } = error as S3Failure;
+  const status = $metadata?.httpStatusCode;
+  const cause = status === PROXY_STATUS ? 'ProxyAuthenticationRequired' : reported;
   if (cause === 'TimeoutError' || cause === 'ETIMEDOUT') {
     const message = `cannot ${doing}: the server was silent for ${formatDuration(timeoutMs)}`;
     return new ToolError('s3.failed', message, { hint: 'try again, or raise --timeout' });
   }
   const [, code = 's3.failed', problem = 'the request failed', hint = ENDPOINT_HINT] =
     FAILURES.find(([when]) => when.test(cause)) ?? [];
-  const status = $metadata?.httpStatusCode;
   const details = [/^[A-Za-z_]{1,50}$/.test(cause) ? cause : [], status ? `HTTP ${status}` : []].flat();
   return new ToolError(code, `cannot ${doing}: ${problem} (${details.join(', ')})`, { hint });
 }

@@ -2,7 +2,8 @@
 import { createHash } from 'node:crypto';
 import type { Extent } from '../../bytes/disk/chunks.ts';
 import type { Context } from '../context.ts';
-import { requestS3 } from './client.ts';
+import { requestS3, type S3Failure } from './client.ts';
+import { statObject } from './read.ts';
 import { parseS3Url } from './url.ts';
 
 /** S3 allows 10,000 parts, so an object can have 167 GB. */
@@ -33,7 +34,11 @@ export async function writeObject(url: string, source: Extent, context: Context)
         Parts.push({ PartNumber, ETag: (await client.send(part, options)).ETag });
       }
       const end = new sdk.CompleteMultipartUploadCommand({ ...object, UploadId, MultipartUpload: { Parts } });
-      return await client.send(end, options);
+      return await client.send(end, options).catch(async (error: S3Failure) => {
+        // If the answer was lost, the retry finds no upload, but the object exists.
+        if (error.name !== 'NoSuchUpload' || (await statObject(url, context))?.sizeBytes !== source.size)
+          throw error;
+      });
     });
   } catch (error) {
     if (UploadId !== undefined)

@@ -78,6 +78,16 @@ test('trusts a server only with its CA, also through a proxy', async (t) => {
   const https_proxy = `http://user:password@127.0.0.1:${await listenFor(t, proxy)}`;
   setVariables(t, { https_proxy, no_proxy: 'other.example' });
   assert.deepEqual([await sizeOfObject(), tunnelCount], [3, 1]);
+  setVariables(t, { no_proxy: 'other.example, 127.0.0.0/8' });
+  assert.deepEqual([await sizeOfObject(), tunnelCount], [3, 1]);
+});
+
+test('names a missing profile, and a proxy that wants a password', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.intercept = (_, response) => Boolean(response.writeHead(407).end());
+  await assert.rejects(sizeOfObject, { message: /the proxy wants a password/ });
+  setVariables(t, { AWS_PROFILE: 'absent' });
+  await assert.rejects(sizeOfObject, { message: 'there is no AWS profile "absent"' });
 });
 
 test('closes the connection to a proxy that does not answer, and accepts one without a scheme', async (t) => {

@@ -21,6 +21,18 @@ test('uploads in parts, and retries a part after a 503', async (t) => {
   assert.equal(stub.uploads.size, 0);
 });
 
+test('accepts an upload whose last answer is lost', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.intercept = (request, response) => {
+    if (stub.requests.length !== 4) return false;
+    response.destroy();
+    stub.answer(request, response);
+    return true;
+  };
+  await upload();
+  assert.ok(stub.objects.get('a')!.equals(CONTENT));
+});
+
 for (const [step, number] of Object.entries({ 'its last part': 3, 'its completion': 4 })) {
   test(`aborts an upload if ${step} fails`, async (t) => {
     const stub = await S3Stub.start(t);
