@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -73,6 +74,22 @@ test('stops a server that a script has started', async (t) => {
   const etcd = scriptOf(t, `${ownCommand().join(' ')} serve "$@" 3>${fifo} &\nwait`);
   // The read ends when the server has closed its end of the pipe.
   await Promise.all([readFile(fifo), drill(BACKUP, { etcd }, context)]);
+});
+
+test('leaves no server behind if it is killed', async (t) => {
+  const TMPDIR = scratch(t);
+  const fifo = join(TMPDIR, 'fifo');
+  execFileSync('mkfifo', [fifo]);
+  // The first request shows that the drill has finished starting its processes.
+  const listener = `require('net').createServer(() => process.kill(process.ppid, 'SIGKILL')).listen(process.argv[1], '127.0.0.1')`;
+  const etcd = scriptOf(t, `exec ${process.execPath} -e "${listener}" "\${3##*:}" 3>${fifo}`);
+  const [program, ...args] = ownCommand();
+  const child = spawn(program!, [...args, 'drill', BACKUP, '--etcd', etcd], {
+    env: { ...process.env, TMPDIR },
+    stdio: 'ignore',
+  });
+  const [, [, signal]] = await Promise.all([readFile(fifo), once(child, 'exit')]);
+  assert.equal(signal, 'SIGKILL');
 });
 
 test('rejects a missing program, a damaged backup and an existing directory', async (t) => {

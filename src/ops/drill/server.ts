@@ -64,6 +64,7 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
   const kill = (): void => signalGroup(child, 'SIGKILL');
   // A second Ctrl-C ends this process without running `finally` blocks.
   process.on('exit', kill);
+  const watchdog = child.pid === undefined ? undefined : startWatchdog(child.pid);
   const stop = async (): Promise<void> => {
     const timer = setTimeout(kill, STOP_TIMEOUT_MS);
     signalGroup(child, 'SIGTERM');
@@ -71,6 +72,7 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
     kill();
     clearTimeout(timer);
     process.off('exit', kill);
+    watchdog?.kill('SIGKILL');
     for (const stream of [child.stdout, child.stderr]) stream.destroy();
   };
   const explain = (problem: string): ToolError => {
@@ -87,6 +89,15 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
     await stop();
     throw error;
   }
+}
+
+/** Kills a process group if this process is killed, which closes the pipe. Does nothing on a host without a shell. */
+function startWatchdog(group: number): ChildProcess {
+  const script = `read -r line; kill -s KILL -- -${group}`;
+  return spawn('/bin/sh', ['-c', script], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] }).on(
+    'error',
+    () => {},
+  );
 }
 
 function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
