@@ -1,7 +1,7 @@
 /** Finds out what an operand names: a file, a folder, or a path inside an archive. Only S3 needs requests for that. */
 import { dirname } from 'node:path/posix';
 import { isDirectory } from '../bytes/disk/directory.ts';
-import { ToolError } from '../errors.ts';
+import { ToolError, UsageError } from '../errors.ts';
 import type { Context } from './context.ts';
 import type { FolderEntry } from './folder-entry.ts';
 import { type Folder, readFolder } from './folder.ts';
@@ -18,6 +18,11 @@ export interface Location {
 /** Throws `s3.` and `io.` errors for a URL. A local error is left to the reader of the input. */
 export async function locate(operand: string, context: Context): Promise<Location> {
   if (isS3Url(operand)) return await locateInS3(operand, context);
+  // The message omits the URL, because a presigned one is a secret.
+  if (/^https?:\/\//i.test(operand))
+    throw new UsageError('usage', 'cannot read a URL of HTTP', {
+      hint: 'pass s3://BUCKET/KEY, or download the file with curl and pass its path',
+    });
   try {
     const isFolder = !streamSourceOf(operand) && isDirectory(operand);
     return isFolder ? { folder: await readFolder(operand, context) } : {};

@@ -16,7 +16,11 @@ const textStart = (text: string): RegExp => new RegExp(`^${Buffer.from(text).toS
 
 export const WRAPPERS = {
   gzip: { start: /^1f8b/, load: async () => (await import('./gunzip.ts')).gunzipMembers },
-  zlib: { start: /^78(?:01|5e|9c|da)/, load: async () => (await import('./zlib.ts')).inflateZlib },
+  // One header of zlib reads `x^`, with which a text can begin too.
+  zlib: {
+    start: /^78(?:01|9c|da|5e(?!(?:[2-7].|0[9ad])*$))/,
+    load: async () => (await import('./zlib.ts')).inflateZlib,
+  },
   // The second form is a skippable frame, which pzstd writes first.
   zstd: { start: /^(?:28b52ffd|5.2a4d18)/, load: async () => (await import('./zstd.ts')).decompressZstd },
   // LZW has no magic number. These are the encoded starts of a database and of a delta of gardener.
