@@ -45,6 +45,8 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
   isQuick?: boolean;
   /** Whether an active CORRUPT alarm is damage. Otherwise it is a note, so that such data can still be rescued. */
   isAlarmDamage?: boolean | undefined;
+  /** Whether the input is known to be a backup. It is then damaged if it has no SHA-256. */
+  needsDigest?: boolean;
   /** Whether the input is a temporary copy. No other process writes to a copy. */
   isScratchCopy?: boolean;
   /** Findings from unpacking the input. */
@@ -296,6 +298,14 @@ class Pass {
     if (!sink) return;
     if (!this.#layers.has('pages')) checkMetas(database.source, database.bolt.metas, sink);
     checkSize(database, sink);
+    if (database.trailer || !this.#options.needsDigest) return;
+    sink({
+      code: 'backup.digest-missing',
+      severity: 'lossy',
+      where: { file: database.source.name, offset: database.source.size },
+      message: 'the backup does not end with its SHA-256: it was probably cut off',
+      hint: digestHint(this.#path),
+    });
   }
 
   /** Returns whether the SHA-256 confirms the content. */

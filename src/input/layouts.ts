@@ -1,9 +1,12 @@
 /** The names under which Kubernetes distributions keep their backups. docs/layouts.md shows each layout. */
+import { resolve } from 'node:path';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 
 export interface BackupLayout {
   /** The programs that write this layout. */
   writer: string;
+  /** End of the path of a backup. The writer fetches it from etcd, so it always has a SHA-256. */
+  backup?: RegExp;
   /** Names of the files beside a backup that hold no keys. */
   companion?: RegExp;
   /** Path of the backup in the writer's archive. */
@@ -24,14 +27,28 @@ const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
 
-/** Talos and plain folders need no row: all of their files are backups. */
+/** A plain folder needs no row: all of its files are backups. */
 const LAYOUTS: readonly BackupLayout[] = [
-  { writer: 'k3s and RKE2', companion: /^\.metadata$/ },
-  { writer: 'RKE1', companion: /\.rkestate$/, entry: /^backup\/[^/.]+(?:\.[^/]*_etcd)?$/ },
-  { writer: 'k0s', entry: /^etcd-snapshot\.db$/ },
-  { writer: 'OpenShift', companion: /^static_kuberesources_.+\.tar\.gz$/ },
+  {
+    writer: 'k3s and RKE2',
+    backup: /\/(?:etcd-snapshot|on-demand)-[^/]+-\d{10}(?:\.zip)?$/,
+    companion: /^\.metadata$/,
+  },
+  {
+    writer: 'RKE1',
+    backup: /Z_etcd\.zip$/,
+    companion: /\.rkestate$/,
+    entry: /^backup\/[^/.]+(?:\.[^/]*_etcd)?$/,
+  },
+  { writer: 'k0s', backup: /\/k0s_backup_[^/]+\.tar\.gz$/, entry: /^etcd-snapshot\.db$/ },
+  {
+    writer: 'OpenShift',
+    backup: /\/snapshot_\d{4}-\d\d-\d\d_\d{6}\.db$/,
+    companion: /^static_kuberesources_.+\.tar\.gz$/,
+  },
   {
     writer: 'Kubespray',
+    backup: /\/etcd-\d{4}-\d\d-\d\d_[\d:]{8}\/snapshot\.db$/,
     folder: {
       matches: (name, names) =>
         /^etcd-\d{4}-\d\d-\d\d_\d\d:\d\d:\d\d$/.test(name) ||
@@ -42,6 +59,7 @@ const LAYOUTS: readonly BackupLayout[] = [
   },
   {
     writer: 'kOps',
+    backup: /\/etcd\.backup\.gz$/,
     companion: /^_etcd_backup\.meta$/,
     folder: {
       matches: (name, names) =>
@@ -53,8 +71,11 @@ const LAYOUTS: readonly BackupLayout[] = [
   },
   {
     writer: 'gardener',
+    backup: /\/Full-\d+-\d+-\d+[^/]*$/,
     folder: { matches: (name, names) => name === 'v1' || names.some((one) => GARDENER_NAME.test(one)) },
   },
+  { writer: 'Talos', backup: /Z\.snap(?:\.zst)?(?:\.age)?$/ },
+  { writer: 'etcdkit', backup: /-r\d+-[0-9a-f]{8}\.db\.gz(?:\.age)?$/ },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;
@@ -70,6 +91,11 @@ const OTHER_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
 
 /** Returns whether gardener uses a subfolder of this name. Its files continue those of its sibling folders. */
 export const isGardenerFolder = (name: string): boolean => /^(?:v[12]|Backup-\d+)$/.test(name);
+
+/** Returns whether a layout gives this path or URL to a backup, so that the file must end with a SHA-256. */
+export function isNamedAsBackup(path: string): boolean {
+  return LAYOUTS.some(({ backup }) => backup?.test(resolve(path)));
+}
 
 /** Returns the layout of which a folder is a subfolder, if there is one. */
 export function layoutOfFolder(name: string, names: readonly string[]): BackupLayout | undefined {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync, utimesSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { recover } from '../../src/ops/recover.ts';
@@ -49,6 +50,12 @@ for (const [writer, filesOf] of Object.entries(LAYOUTS)) {
       assert.equal(backups[0]!.path, `${folder}/${Object.keys(zeroed)[0]}`);
     });
   }
+
+  const outcome = writer === 'plain' ? 'good' : 'damage';
+  test(`judges a backup of ${writer} without its SHA-256 as ${outcome}`, async (t) => {
+    const folder = writeFiles(scratch(t), await filesOf(BACKUP.subarray(0, -TRAILER_SIZE), 1));
+    assert.equal((await verifyAll([folder])).outcome, outcome);
+  });
 }
 
 test('fails for a file that is not a backup, unless it is excluded', async (t) => {
@@ -124,6 +131,17 @@ test('does not count a file from the future among the newest', async (t) => {
   const folder = writeFiles(scratch(t), { future: BACKUP, new: Buffer.alloc(0) });
   utimesSync(join(folder, 'future'), 2 ** 32, 2 ** 32);
   assert.equal((await verifyAll([folder], { newest: 1 })).outcome, 'damage');
+});
+
+test('does not repeat a presigned URL', async () => {
+  await assert.rejects(verifyAll(['https://s3.example/a?X-Amz-Signature=secret']), {
+    message: 'cannot read a URL of HTTP',
+  });
+});
+
+test('does not take text for zlib', async (t) => {
+  const folder = writeFiles(scratch(t), { formula: Buffer.from('x^2 + y^2 = 1\n') });
+  assert.equal((await verifyAll([folder])).counts.unchecked, 1);
 });
 
 test('does not quote a secret from a text file', async (t) => {

@@ -7,6 +7,7 @@ import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
+import { isNamedAsBackup } from '../../input/layouts.ts';
 import { assertNotV2Backup } from '../../member/v2-backup.ts';
 import {
   type LayerFindingSink,
@@ -87,6 +88,7 @@ async function check(
     isQuick,
     walDir,
     databaseCopy,
+    needsDigest: input.isFile && isNamedAsBackup(name),
     damage: hasPages ? input.ownDamage : input.damage,
     level,
     signal,
