@@ -65,7 +65,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       (name === base.path || salvaged.records.some(({ origin }) => origin.path === name)),
   );
   if (altered) {
-    const message = `any key may be wrong or missing: only its SHA-256 shows that ${altered.name} has changed`;
+    const message = `the damage in ${altered.name} can be in any key: only its SHA-256 shows it`;
     losses.push({ kind: 'values', message });
   }
   for (const { name, damage } of salvaged ? databases : [])
