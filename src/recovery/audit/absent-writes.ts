@@ -15,8 +15,7 @@ import type { ScanRange } from '../../store/backend/backend.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import type { AuditCase } from './case.ts';
-import type { ProvenSource } from './source.ts';
+import type { AuditCase, ProvenSource } from './case.ts';
 import { isCopy } from './witnesses.ts';
 
 /** Records a loss for the writes that must have succeeded, and a doubt for one that only a refusal can explain. */

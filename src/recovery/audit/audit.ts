@@ -16,15 +16,16 @@ import { requestIn } from '../../state/shared-history.ts';
 import { resolveUntil, type Until } from '../../state/until.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
-import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim } from './case.ts';
+import { ACCOUNT_WRITES, type AuditCase, nameKeysOf, type RecoveryClaim, type ProvenSource } from './case.ts';
 import { auditDatabases, nameDisputedKeys } from './databases.ts';
 import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEarlyLeases } from './early-rows.ts';
 import { auditEnd, lastWithoutGap } from './end.ts';
 import { auditLeaseTtls } from './lease-ttls.ts';
 import { auditRestarts } from './restarts.ts';
+import { auditRestores } from './restores.ts';
 import { auditSecondSource } from './second-source.ts';
-import { isFromStart, type ProvenSource, proveSource } from './source.ts';
+import { isFromStart, proveSource } from './source.ts';
 import { placeState } from '../../state/comparison.ts';
 import { auditValues, nameAlteredValues } from './values.ts';
 import { Witnesses } from './witnesses.ts';
@@ -100,6 +101,7 @@ async function auditClaim(
   const isExact = source !== undefined && audit.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await auditDatabases(audit, source);
   if (source) await auditRestarts(audit, source);
+  if (source) await auditRestores(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source?.witness && !source.witness.isSealed && !isRolledBack(source, audit)) {
     await auditEarlierSpans(audit, source);

@@ -34,6 +34,12 @@ export interface RecoveryClaim {
   targetVersion?: Version | undefined;
 }
 
+/** The state that the result is derived from. */
+export interface ProvenSource extends PlacedState {
+  /** Undefined for the empty database. */
+  witness: DatabaseWitness | undefined;
+}
+
 export interface AuditCase {
   claim: RecoveryClaim;
   result: PlacedState;

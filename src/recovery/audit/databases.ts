@@ -14,10 +14,11 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, findContradiction, nameKeysOf } from './case.ts';
+import { type AuditCase, findContradiction, nameKeysOf, type ProvenSource } from './case.ts';
 import { nameDroppedKeys } from './dropped-keys.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
-import { isFromStart, type ProvenSource, linkedEntries, linkEntries, stateBeforeTail } from './source.ts';
+import { linkedEntries, linkEntries } from './links.ts';
+import { isFromStart, stateBeforeTail } from './source.ts';
 import {
   ACCOUNT_BUCKETS,
   findConflictingKeys,

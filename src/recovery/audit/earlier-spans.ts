@@ -29,8 +29,8 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import type { AuditCase } from './case.ts';
-import { type EntryLink, linkedEntries, type ProvenSource, replayLinks } from './source.ts';
+import type { AuditCase, ProvenSource } from './case.ts';
+import { type EntryLink, linkedEntries, replayLinks } from './links.ts';
 
 /** A contradiction between the source and an entry. The keys are `latin1`. */
 interface Conflict {

@@ -4,8 +4,7 @@ import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { certainEntries } from '../../member/effective-wal.ts';
 import { leaseKey, RAISED_TTL_MAX } from '../../store/apply/leases.ts';
 import { ROOT } from '../../store/apply/users.ts';
-import type { AuditCase } from './case.ts';
-import type { ProvenSource } from './source.ts';
+import type { AuditCase, ProvenSource } from './case.ts';
 
 /**
  * Records a loss for a lease whose TTL no grant explains, if it differs in one bit from that of a grant, or if the lease

@@ -25,9 +25,9 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import type { AuditCase } from './case.ts';
+import type { AuditCase, ProvenSource } from './case.ts';
 import { hasForeignRecords } from './foreign-records.ts';
-import { type EntryLink, linkEntries, type ProvenSource, replayLinks } from './source.ts';
+import { type EntryLink, linkEntries, replayLinks } from './links.ts';
 import type { DatabaseWitness } from './witnesses.ts';
 
 /** The replay up to the last entry of a database. It keeps the records that a compaction would delete. */

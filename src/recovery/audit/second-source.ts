@@ -21,17 +21,10 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { ACCOUNT_WRITES, type AuditCase, findContradiction } from './case.ts';
+import { ACCOUNT_WRITES, type AuditCase, findContradiction, type ProvenSource } from './case.ts';
 import { lastAppliedIn } from './earlier-spans.ts';
-import {
-  EMPTY_NAME,
-  emptyState,
-  isFromStart,
-  type EntryLink,
-  linkEntries,
-  type ProvenSource,
-  replayLinks,
-} from './source.ts';
+import { type EntryLink, linkEntries, replayLinks } from './links.ts';
+import { EMPTY_NAME, emptyState, isFromStart } from './source.ts';
 
 const NOTHING = new Uint8Array();
 

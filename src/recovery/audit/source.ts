@@ -7,24 +7,14 @@ import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { isForeignWal } from '../../check/agreement/position.ts';
-import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
 import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
-import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
-import {
-  type EffectiveWal,
-  type EntryRange,
-  type EntrySpan,
-  isCertainSpan,
-  type WalEntry,
-} from '../../member/effective-wal.ts';
-import { type RejectedEntry, type Replay, replayEntries } from '../../member/replay.ts';
-import { RESTORE_TERM } from '../../member/start.ts';
-import { findAnchors } from '../../state/rebuild/anchors.ts';
+import { type EffectiveWal, type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
+import type { RejectedEntry } from '../../member/replay.ts';
 import {
   compareWals,
   hasPutUpTo,
@@ -33,9 +23,7 @@ import {
   writeIn,
   requestIn,
 } from '../../state/shared-history.ts';
-import type { Applier } from '../../store/apply/applier.ts';
 import type { Restriction } from '../../store/apply/rejected.ts';
-import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
@@ -44,10 +32,12 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { knownVersion, type Version } from '../../store/versions.ts';
-import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf } from './case.ts';
+import type { Version } from '../../store/versions.ts';
+import { type AuditCase, findContradiction, ACCOUNT_WRITES, nameKeysOf, type ProvenSource } from './case.ts';
 import { findReapplied } from './early-rows.ts';
 import { GuardCheck } from './guards.ts';
+import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
+import { findWeakTie } from './restores.ts';
 import {
   ACCESS_BUCKETS,
   findConflictingKeys,
@@ -55,22 +45,8 @@ import {
   type PlacedState,
   placeState,
 } from '../../state/comparison.ts';
-import { type DatabaseWitness, findDamage, isCopy, type WalWitness } from './witnesses.ts';
+import { findDamage, isCopy, type WalWitness } from './witnesses.ts';
 
-/** The state that the result is derived from. */
-export interface ProvenSource extends PlacedState {
-  /** Undefined for the empty database. */
-  witness: DatabaseWitness | undefined;
-}
-
-/** Consecutive entries of one WAL, in `(after, upTo]`. */
-export interface EntryLink extends EntryRange {
-  span: EntrySpan;
-  owner: WalWitness;
-}
-
-/** Number of common writes that tie a backup to the WAL of a restored member. */
-const COMMON_WRITES_MIN = 16;
 export const EMPTY_NAME = 'an empty database';
 const KEY_REQUESTS: ReadonlyArray<RejectedEntry['what']> = ['put', 'deleteRange', 'txn', 'compaction'];
 const COMPARED_BUCKETS = ['key', 'members', ...ACCESS_BUCKETS] as const;
@@ -206,43 +182,6 @@ export function isFromStart(wal: EffectiveWal): boolean {
   return wal.spans()[0]?.firstIndex === 1 && wal.hasNormalEntry && !wal.isRestored;
 }
 
-/**
- * Returns the entries that lead from index `after` to a state. It works backwards: in raft, two logs with the same term at one
- * index are equal up to it, and all logs are equal in their committed entries.
- */
-export function linkEntries(
-  after: number,
-  result: Pick<PlacedState, 'index' | 'term'>,
-  { ownWals }: AuditCase,
-): EntryLink[] | undefined {
-  const spans = [...ownWals].flatMap((owner) =>
-    owner.wal
-      .spans()
-      .filter(isCertainSpan)
-      .map((span) => ({ span, owner })),
-  );
-  const lastTerm = ({ span }: (typeof spans)[number]): number => span.termAt(span.lastIndex)!;
-  spans.sort((a, b) => lastTerm(b) - lastTerm(a) || a.span.firstIndex - b.span.firstIndex);
-  const links: EntryLink[] = [];
-  for (let upTo = result.index; upTo > after; upTo = links[0]!.after) {
-    const nextTerm = links[0]?.span.termAt(upTo + 1);
-    const fits = ({ span, owner }: (typeof spans)[number]): boolean => {
-      const term = span.termAt(upTo);
-      if (term === undefined || owner.wal.unverifiedIndexes.includes(upTo)) return false;
-      if (nextTerm === undefined) return term === (result.term ?? term);
-      // The leader of a term writes one entry for each index, and never replaces it.
-      return (
-        term === nextTerm || span.termAt(upTo + 1) === nextTerm || (span.commit >= upTo && term < nextTerm)
-      );
-    };
-    const found = spans.find(fits);
-    if (!found) return undefined;
-    const unverified = found.owner.wal.unverifiedIndexes.filter((index) => index < upTo);
-    links.unshift({ ...found, after: Math.max(after, found.span.firstIndex - 1, ...unverified), upTo });
-  }
-  return result.index < after ? undefined : links;
-}
-
 function findObstacle(
   links: readonly EntryLink[],
   source: ProvenSource,
@@ -299,31 +238,6 @@ function findFork(
       if (event.index <= index ? isSameTerm : mayBeAhead(event.index)) return event.index;
     }
   return undefined;
-}
-
-/** Two restores keep the ids and repeat the indexes, and an application repeats its first writes after each of them. */
-async function findWeakTie(
-  links: readonly EntryLink[],
-  { witness, rows, index, revision }: ProvenSource,
-  { witnesses, result, pacer }: AuditCase,
-): Promise<string | undefined> {
-  const [first] = links;
-  if (!witness || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored) return undefined;
-  if (witness.member) {
-    // In etcd 3.4, the consistent index stays at the restore until a key is written.
-    const { keepsBucketsCurrent } = schemaTraitsOf(result.schema);
-    const isUnstarted =
-      first.span.termAt(index) === RESTORE_TERM &&
-      (keepsBucketsCurrent ? countWrites(linkedEntries(links)) > 0 : result.revision > revision);
-    return isUnstarted ? 'it has applied no entry since its restore, and may be from another one' : undefined;
-  }
-  // The database beside the WAL holds the restored records, and is compared with the result.
-  const isWitnessed = ({ member, damage, revision: own }: DatabaseWitness): boolean =>
-    member !== undefined && member === first.owner.member && damage === undefined && own >= revision;
-  if (witnesses.databases.some(isWitnessed)) return undefined;
-  const anchors = await findAnchors(rows, first.span.entries({ after: 0, upTo: index }), pacer);
-  if (anchors.length >= COMMON_WRITES_MIN) return undefined;
-  return `only ${plural(anchors.length, 'write')} of the WAL can show that both are from the same restore`;
 }
 
 /** Returns the last entry up to the end of the link that a hard state or a database shows to be committed. */
@@ -496,10 +410,6 @@ async function isAuthRevisionConfirmed(
   return reached >= (schema.authRevision ?? 0);
 }
 
-export function* linkedEntries(links: readonly EntryLink[]): Generator<WalEntry> {
-  for (const link of links) yield* link.span.entries(link);
-}
-
 /**
  * Returns whether an undamaged database has the state that results if every failing read rejects its transaction, as its client
  * saw. For any other doubtful request, the database must also show the rows of the result that the request can change.
@@ -525,24 +435,6 @@ async function isOutcomeShown(source: ProvenSource, audit: AuditCase): Promise<b
   return false;
 }
 
-/** Returns the cluster version by index. Before an upgrade, the older etcd has applied the entries with its own rules. */
-function versionsOf(
-  links: readonly EntryLink[],
-  { schema }: PlacedState,
-): (index: number) => Version | undefined {
-  const changes = links.flatMap(({ owner, after, upTo }) =>
-    owner.wal.cluster.events.flatMap((event) =>
-      event.kind === 'version' && after < event.index && event.index <= upTo ? event : [],
-    ),
-  );
-  const stored = schema.consistentIndex ? schema.clusterVersion : undefined;
-  const last = changes.at(-1)?.index ?? 0;
-  return (index) =>
-    index < last
-      ? knownVersion(changes.findLast((one) => one.index <= index)?.version ?? stored ?? '')
-      : undefined;
-}
-
 /** Returns the state before the entries of the result that are not known to be committed, if it has any. */
 export async function stateBeforeTail(
   source: ProvenSource,
@@ -556,43 +448,4 @@ export async function stateBeforeTail(
   if (links.length === 0) return source;
   const state = placeState((await replayLinks(links, source, audit, {}))!.rows, 'the committed state');
   return { ...state, term: links.at(-1)!.span.termAt(committedIndex) };
-}
-
-interface ReplayOptions {
-  keepsTxnReads?: boolean;
-  /** Receives each entry before it is applied. */
-  onEntry?: GuardCheck['add'] | undefined;
-}
-
-/** Returns undefined if an entry does not decode. */
-export async function replayLinks(
-  links: readonly EntryLink[],
-  source: PlacedState,
-  { claim, pacer }: AuditCase,
-  { keepsTxnReads = false, onEntry }: ReplayOptions,
-): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {
-  const rows = new Overlay(source.rows);
-  const version = claim.targetVersion ?? dataVersionOf(source.schema, links[0]!.owner.wal);
-  const { keepsHistory } = claim;
-  const options = {
-    version,
-    hasTerm: false,
-    keepsHistory,
-    keepsTxnReads,
-    versionAt: claim.targetVersion ? undefined : versionsOf(links, source),
-    passwordCost: THROWAWAY_PASSWORD_COST,
-    pacer,
-  };
-  function* select({ keys }: Applier): Generator<WalEntry> {
-    for (const entry of linkedEntries(links)) {
-      onEntry?.(entry, keys, rows);
-      yield entry;
-    }
-  }
-  const replay = await replayEntries(rows, select, options).catch(ignoreDamage);
-  if (!replay) return undefined;
-  const ofOldUsers = links.flatMap((link) => [
-    ...writesOfOldUsers({ ...source, wal: link.owner.wal }, linkedEntries([link]), links[0]!.after),
-  ]);
-  return { ...replay, disputed: [...replay.disputed, ...ofOldUsers], rows };
 }

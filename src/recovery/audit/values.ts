@@ -18,9 +18,8 @@ import { valueOf } from '../../store/mvcc/key-value.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import type { AuditCase } from './case.ts';
+import type { AuditCase, ProvenSource } from './case.ts';
 import { findSuspectRecords } from './foreign-records.ts';
-import type { ProvenSource } from './source.ts';
 
 const PAGE_SIZE = 4096;
 /** Number of zeros that a value may have next to a zeroed page by chance. */

@@ -1,0 +1,130 @@
+/**
+ * Decides whether a database and the WAL of a restored member are from the same restore. Two restores keep the ids and
+ * repeat the indexes, and an application repeats its first writes after each of them. So a few common writes prove nothing.
+ */
+import { plural } from '../../bytes/text/humanize.ts';
+import { countPossibleRevisions, countWrites, mustWrite } from '../../check/agreement/writes.ts';
+import { RESTORE_TERM } from '../../member/start.ts';
+import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
+import { findAnchors } from '../../state/rebuild/anchors.ts';
+import { writeIn } from '../../state/shared-history.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import type { AuditCase, ProvenSource } from './case.ts';
+import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
+import type { WalWitness } from './witnesses.ts';
+
+/** Number of common writes that tie a backup to the WAL of a restored member. */
+const COMMON_WRITES_MIN = 16;
+
+const beginsAtRestore = ({ wal }: WalWitness): boolean => wal.isRestored && wal.spans()[0]?.firstIndex === 1;
+
+const otherRestore = ({ name }: WalWitness, sourceName: string): string =>
+  `${name} may be from another restore than ${sourceName}`;
+
+/** Returns the reason why the entries may be from another restore than the source that they are applied to. */
+export async function findWeakTie(
+  links: readonly EntryLink[],
+  source: ProvenSource,
+  audit: AuditCase,
+): Promise<string | undefined> {
+  const [first] = links;
+  const { witness, index, revision } = source;
+  const { result } = audit;
+  if (!witness || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored) return undefined;
+  if (!witness.member) {
+    const count = await countFewCommonWrites(first.owner, source, audit);
+    if (count === undefined) return undefined;
+    return `only ${plural(count, 'write')} of the WAL can show that both are from the same restore`;
+  }
+  // In etcd 3.4, the consistent index stays at the restore until a key is written.
+  const { keepsBucketsCurrent } = schemaTraitsOf(result.schema);
+  const isUnstarted =
+    first.span.termAt(index) === RESTORE_TERM &&
+    (keepsBucketsCurrent ? countWrites(linkedEntries(links)) > 0 : result.revision > revision);
+  return isUnstarted ? 'it has applied no entry since its restore, and may be from another one' : undefined;
+}
+
+/** Records what the restored members leave open although none of their entries was applied: the end, or the point of `--until`. */
+export async function auditRestores(audit: AuditCase, source: ProvenSource): Promise<void> {
+  const { witnesses, ownWals, claim, losses, limits } = audit;
+  const { witness } = source;
+  if (!witness) return;
+  const others = witnesses.wals.filter((one) => beginsAtRestore(one) && one !== witness.member?.wal);
+  for (const one of claim.until ? others : [])
+    if (!ownWals.has(one)) auditRestorePoint(one, witness.name, audit);
+  const own = others.filter((one) => ownWals.has(one));
+  if (witness.member || own.length === 0) return;
+  // These WALs have common entries, so one tie suffices.
+  for (const one of own) if ((await countFewCommonWrites(one, source, audit)) === undefined) return;
+  const reason = otherRestore(own[0]!, witness.name);
+  const isRefuted = own.some((one) =>
+    statesBeside(one, audit).some(({ revision }) => revision >= source.revision),
+  );
+  if (isRefuted) losses.push({ kind: 'history', message: `any key may be wrong: ${reason}` });
+  else limits.push(reason);
+}
+
+/** Returns the number of common writes, unless they or the database beside the WAL tie it to the source. */
+async function countFewCommonWrites(
+  owner: WalWitness,
+  source: ProvenSource,
+  audit: AuditCase,
+): Promise<number | undefined> {
+  if (await isConfirmedByMember(owner, source, audit)) return undefined;
+  const entries = owner.wal.spans()[0]!.entries({ after: 0, upTo: source.index });
+  const { length } = await findAnchors(source.rows, entries, audit.pacer);
+  return length < COMMON_WRITES_MIN ? length : undefined;
+}
+
+/** Returns whether the database beside the WAL, which holds the restored records, descends from the source. */
+async function isConfirmedByMember(
+  owner: WalWitness,
+  source: ProvenSource,
+  audit: AuditCase,
+): Promise<boolean> {
+  for (const state of statesBeside(owner, audit)) {
+    if (state.revision < source.revision) continue;
+    // `databases.ts` compares it with the result. A later compaction can have removed the differences.
+    if (state.compactRevision <= audit.result.revision) return true;
+    const links = linkEntries(source.index, state, audit);
+    const replayed = links?.length
+      ? await replayLinks(links, source, audit, { keepsTxnReads: true })
+      : undefined;
+    if (replayed?.revision !== state.revision) continue;
+    if ((await findConflictingKeys(placeState(replayed.rows, 'the replay'), state, audit)).size === 0)
+      return true;
+  }
+  return false;
+}
+
+/** Returns the undamaged databases in the directory of a WAL. */
+function statesBeside({ member }: WalWitness, { witnesses }: AuditCase): PlacedState[] {
+  return witnesses.databases
+    .filter((one) => member !== undefined && one.member === member && one.damage === undefined)
+    .map(({ source, name }) => placeState(new BoltView(source), name));
+}
+
+/**
+ * Requires that the result is from before the restore of a later member whose WAL does not lead to it. That WAL holds every
+ * entry since, so it bounds the revision of the restore.
+ */
+function auditRestorePoint(owner: WalWitness, sourceName: string, audit: AuditCase): void {
+  const { result, losses, limits } = audit;
+  const states = statesBeside(owner, audit);
+  if (states.length === 0) limits.push(otherRestore(owner, sourceName));
+  for (const { revision, compactRevision, index } of states) {
+    // Without a later compaction, `databases.ts` compares the records.
+    if (compactRevision <= result.revision) continue;
+    const range = { after: 0, upTo: index };
+    const [span] = owner.wal.spans();
+    if (result.revision <= revision - countPossibleRevisions(span!.entries(range))) continue;
+    let restoredRevisionMax = revision;
+    for (const entry of span!.entries(range)) if (mustWrite(writeIn(entry) ?? {})) restoredRevisionMax--;
+    if (result.revision <= restoredRevisionMax) limits.push(otherRestore(owner, sourceName));
+    else {
+      const message = `any key may be wrong: ${owner.name} has written revision ${result.revision}, but does not lead to ${sourceName}`;
+      losses.push({ kind: 'history', message });
+    }
+  }
+}
