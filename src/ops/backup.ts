@@ -35,6 +35,7 @@ import { receiveBackup } from './snapshot/fetch.ts';
 
 /** No job runs this long, so an older part of a file is that of a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
+const FAILED_SUFFIX = /\.(?:damaged|unchecked)$/;
 
 export interface BackupOptions extends EndpointOptions {
   /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */
@@ -113,18 +114,27 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
     warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
 
-  const earlier = entries
+  const own = entries
     .flatMap((entry) => {
-      const parsed = entry.isDirectory ? undefined : parseBackupName(entry.name);
-      return parsed?.clusterId === clusterId ? { ...parsed, path: childOf(folder, entry.name) } : [];
+      const parsed = entry.isDirectory ? undefined : parseBackupName(entry.name.replace(FAILED_SUFFIX, ''));
+      return parsed?.clusterId === clusterId
+        ? { ...entry, ...parsed, path: childOf(folder, entry.name) }
+        : [];
     })
     .sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
-  if (earlier.length === 0 && entries.some((entry) => parseBackupName(entry.name)))
+  // An empty file must not take the place of a backup.
+  const earlier = own
+    .filter((one) => !FAILED_SUFFIX.test(one.name))
+    .sort((a, b) => Number(a.sizeBytes === 0) - Number(b.sizeBytes === 0));
+  if (own.length === 0 && entries.some((entry) => parseBackupName(entry.name)))
     warnings.push(
       `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
     );
   const pruned: string[] = [];
-  const failure = await prune({ destination, fetched, earlier, keep: options.keep, pruned }, context);
+  const failure = await prune(
+    { destination, fetched, earlier, highest: own[0], keep: options.keep, pruned },
+    context,
+  );
   const keptCount = earlier.length - pruned.length + 1;
   const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
   return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
@@ -190,11 +200,15 @@ async function fetchFrom(
   return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage };
 }
 
+type StoredBackup = BackupName & { path: string };
+
 interface Pruning {
   destination: BackupDestination;
   fetched: Fetched;
-  /** The backups of the cluster from before this job, newest first. */
-  earlier: ReadonlyArray<BackupName & { path: string }>;
+  /** The backups of the cluster from before this job, with the most valuable first. */
+  earlier: readonly StoredBackup[];
+  /** The stored backup with the highest revision, even if it has failed its check. */
+  highest: StoredBackup | undefined;
   keep: number | undefined;
   /** Receives the paths that were removed. */
   pruned: string[];
@@ -202,11 +216,10 @@ interface Pruning {
 
 /** Removes the oldest backups first, and stops at the first failure, which it returns. */
 async function prune(
-  { destination, fetched, earlier, keep = Infinity, pruned }: Pruning,
+  { destination, fetched, earlier, highest, keep = Infinity, pruned }: Pruning,
   context: Context,
 ): Promise<ToolError | undefined> {
   const { clusterId, revision, timeMs } = fetched;
-  const [highest] = earlier;
   if (highest && highest.revision > revision) {
     const message = `cluster ${formatId(clusterId)} is at revision ${revision}, but ${highest.path} has ${highest.revision}: it may have lost its data, so nothing was pruned`;
     return new CorruptError('backup.regressed', message, {

@@ -68,6 +68,15 @@ test('prunes nothing for as long as a stored backup has a higher revision', asyn
   assert.equal(readdirSync(folder).length, 3);
 });
 
+test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {
+  const source = await startBackupSource(t, { revision: 9 });
+  const [older, empty] = [nameOf(7n, 1), nameOf(7n, 2)];
+  const folder = writeFiles(scratch(t), { [older]: Buffer.alloc(1), [empty]: Buffer.alloc(0) });
+  assert.deepEqual((await run(source, folder, { keep: 2 })).pruned, [join(folder, empty)]);
+  writeFiles(folder, { [`${older.replace('-r2-', '-r10-')}.damaged`]: Buffer.alloc(1) });
+  assert.equal((await run(source, folder)).failure?.code, 'backup.regressed');
+});
+
 test('passes over a member without a leader, and one with a damaged database', async (t) => {
   const [first, ...others] = await Promise.all(
     [{ leader: 0n }, { isDamaged: true }, {}].map((over) => startBackupSource(t, over)),

@@ -90,7 +90,9 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
         await check(readObject(url, context));
       } catch (error) {
         // The name is this job's own. A failed request can still have created the object.
-        await removeObject(url, context).catch(() => context.log.info({ url }, 'cannot remove the object'));
+        await removeObject(url, context).catch(() =>
+          context.notice?.(`cannot remove ${url}: if it exists, it is unchecked, so delete it`),
+        );
         throw error;
       }
     },

@@ -35,7 +35,7 @@ export async function packBackup(
     } catch (cause) {
       const isUnreadable = cause instanceof ToolError && cause.code === 'bundle.identity';
       if (!isUnreadable && !(cause instanceof CorruptError)) throw cause;
-      throw new ToolError('backup.stored', `${name} does not read back as it was written, and is not kept`, {
+      throw new ToolError('backup.stored', `${name} does not read back as it was written`, {
         hint: 'check the storage, and the memory of this host',
         cause,
       });
