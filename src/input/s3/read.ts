@@ -37,8 +37,10 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
         throw new ToolError('s3.failed', `cannot list ${url}: the server sent only a part of the list`);
       ContinuationToken = page.IsTruncated === false ? undefined : next;
     } while (ContinuationToken !== undefined);
-    // Some programs store a folder as an empty object whose key is the prefix.
-    return entries.filter(({ name }) => name !== '').sort((a, b) => (a.name < b.name ? -1 : 1));
+    // Some programs store a folder as an empty object whose key is the prefix, or ends in `_$folder$`.
+    return entries
+      .filter(({ name }) => name !== '' && !name.endsWith('_$folder$'))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
   });
 }
 
@@ -96,12 +98,18 @@ function startDownload(
     const version = [answer.ETag || answer.LastModified?.getTime(), sizeBytes].join();
     // Some servers ignore If-Match.
     const isReplaced = first !== undefined && version !== first.version;
-    if (!isReplaced && offset <= from && sizeBytes >= 0)
+    // Without a version, an empty answer may be that of a gateway, and a second one may be of another object.
+    const isIdentified = Boolean(answer.ETag || answer.LastModified) || (!first && sizeBytes > 0);
+    if (!isReplaced && isIdentified && offset <= from && sizeBytes >= 0)
       return { body, offset, sizeBytes, etag: answer.ETag, version };
     body.destroy();
     throw isReplaced
       ? { name: 'PreconditionFailed' }
-      : new ToolError('s3.failed', `cannot read ${url}: the answer has no length, or another range`);
+      : new ToolError(
+          's3.failed',
+          `cannot read ${url}: the answer lacks its length or its ETag, or has another range`,
+          { hint: 'check AWS_ENDPOINT_URL and the proxy' },
+        );
   }).catch((error: unknown) => {
     if (!first || !(error instanceof ToolError) || error.code !== 'io.not-found') throw error;
     throw new ToolError('s3.changed', `cannot read ${url}: it was removed during the download`);

@@ -50,6 +50,12 @@ test('resumes a body that is cut again and again', async (t) => {
   assert.ok(stub.requests.filter(({ headers }) => headers.range && headers['if-match']).length >= 5);
 });
 
+test('does not take the empty answer of a gateway for an empty object', async (t) => {
+  const stub = await stubWith(t);
+  stub.intercept = (_, response) => Boolean(response.writeHead(200, { 'Content-Length': 0 }).end());
+  await assertUnchecked(t, 's3.failed');
+});
+
 test('resumes from a server that ignores ranges', async (t) => {
   const stub = await stubWith(t);
   cutBodies(stub, 8000, () => {
