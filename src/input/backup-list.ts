@@ -21,6 +21,7 @@ import {
   layoutOfFolder,
   parseGardenerName,
   reasonToSkip,
+  timeInName,
 } from './layouts.ts';
 import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
@@ -29,7 +30,7 @@ import { isS3Url } from './s3/url.ts';
 export interface ListOptions {
   /** Globs of the entries to skip. Each is matched with the name, and with the path below the operand. */
   exclude?: readonly string[] | undefined;
-  /** Number of backups to keep from each folder, by modification time. Defaults to all. */
+  /** Number of backups to keep from each folder, by the times in their names or else of their files. Defaults to all. */
   newest?: number | undefined;
 }
 
@@ -64,6 +65,7 @@ export interface BackupList {
 const DEPTH_MAX = 3;
 /** Allowed difference between the clocks of this host and of the host that wrote a backup. */
 export const CLOCK_SKEW_MS = 5 * 60_000;
+const ZONE_OFFSET_MS_MAX = 14 * 3_600_000;
 const LISTINGS_AT_ONCE = 8;
 
 /**
@@ -245,9 +247,13 @@ function byTime(backups: readonly ListedBackup[]): ListedBackup[] {
   const latestMs = Date.now() + CLOCK_SKEW_MS;
   const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number =>
     modifiedMs > latestMs ? modifiedMs - Number.MAX_SAFE_INTEGER : modifiedMs;
-  // A copy can give all files one time. The names of k3s hold it after the node, so they do not sort by it.
-  const secondsOf = ({ path }: ListedBackup): number => Number(/-(\d{10})(?:\.zip)?$/.exec(path)?.[1] ?? 0);
-  return backups.toSorted((a, b) => timeOf(a) - timeOf(b) || secondsOf(a) - secondsOf(b));
+  // A copy or an upload gives the files new times in any order, so the names decide if they can.
+  const named = new Map(backups.map((backup) => [backup, timeInName(backup.path)]));
+  const latestName = timeInName(new Date(latestMs + ZONE_OFFSET_MS_MAX).toISOString())!;
+  const isNamed = [...named.values()].every((time) => time !== undefined && time <= latestName);
+  return backups.toSorted(
+    (a, b) => (isNamed && Number(named.get(a)) - Number(named.get(b))) || timeOf(a) - timeOf(b),
+  );
 }
 
 function withNewest(list: BackupList, count: number): BackupList {
@@ -261,7 +267,7 @@ function withNewest(list: BackupList, count: number): BackupList {
   };
 }
 
-/** Returns the backup that was modified last. Returns undefined if no local file looks like a backup. */
+/** Returns the newest backup. Returns undefined if no local file looks like a backup. */
 export function newestBackupOf({ backups }: BackupList): ListedBackup | undefined {
   const isLikely = ({ path, parts }: ListedBackup): boolean =>
     parts !== undefined || isS3Url(path) || isBackup(path) || isArchive(path);

@@ -23,6 +23,7 @@ export interface BackupLayout {
 }
 
 const GARDENER_NAME = /^(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
+const DATE_AND_TIME = /20\d\d-?\d\d-?\d\d[T_-]\d\d[:_-]?\d\d[:_-]?\d\d/g;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -79,11 +80,12 @@ const LAYOUTS: readonly BackupLayout[] = [
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;
+const TEMPORARY_NAME = /\.(?:part|partial|tmp|temp)$/i;
 const TEXT_NAME = /\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i;
 
 /** Names that are not backups in any folder. */
 const OTHER_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
-  [/\.(?:part|partial|tmp|temp)$/i, 'temporary file'],
+  [TEMPORARY_NAME, 'temporary file'],
   [/^\./, 'hidden file'],
   [CHECKSUM_NAME, 'checksum or signature'],
   [TEXT_NAME, 'not named like a backup'],
@@ -95,6 +97,14 @@ export const isGardenerFolder = (name: string): boolean => /^(?:v[12]|Backup-\d+
 /** Returns whether a layout gives this path or URL to a backup, so that the file must end with a SHA-256. */
 export function isNamedAsBackup(path: string): boolean {
   return LAYOUTS.some(({ backup }) => backup?.test(resolve(path)));
+}
+
+/** Returns the time in the name of a backup or of its folder, as digits that sort. Its zone is unknown. */
+export function timeInName(path: string): string | undefined {
+  const name = path.split('/').slice(-2).join('/');
+  const seconds = /-(\d{10})(?:\.[^/]*)?$/.exec(name)?.[1];
+  const text = seconds === undefined ? name : new Date(Number(seconds) * 1000).toISOString();
+  return Array.from(text.matchAll(DATE_AND_TIME)).at(-1)?.[0].replaceAll(/\D/g, '');
 }
 
 /** Returns the layout of which a folder is a subfolder, if there is one. */
@@ -126,6 +136,8 @@ export function isBackupEntry(path: string): boolean {
 
 export interface GardenerName {
   isFull: boolean;
+  /** Whether the suffix is that of an unfinished copy, such as `.tmp`. */
+  isTemporary: boolean;
   /** The first revision in a delta. */
   firstRevision: number;
   /** The last revision in the file. For a full backup it can be too low (gardener/etcd-backup-restore#1044). */
@@ -137,9 +149,10 @@ export interface GardenerName {
 /** Parses a name such as `Incr-00000022-00000029-1772442000.gz`. The content tells its wrappers, so any suffix is accepted. */
 export function parseGardenerName(name: string): GardenerName | undefined {
   const [, kind, first, revision, seconds] = GARDENER_NAME.exec(name) ?? [];
-  if (kind === undefined || reasonToSkip(name) !== undefined) return undefined;
+  if (kind === undefined || isNamedAsText(name)) return undefined;
   return {
     isFull: kind === 'Full',
+    isTemporary: TEMPORARY_NAME.test(name),
     firstRevision: Number(first),
     revision: Number(revision),
     timeMs: Number(seconds) * 1000,

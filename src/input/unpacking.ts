@@ -29,6 +29,7 @@ import { assertSound } from './damage.ts';
 import { HEAD_SIZE, isDatabase } from './file-type.ts';
 import { childOf } from './folder-entry.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
+import { parseGardenerName } from './layouts.ts';
 import { checkBundle } from './manifest-check.ts';
 import { type Manifest, MANIFEST_NAME } from './manifest.ts';
 import { PartWriter } from './part-writer.ts';
@@ -102,6 +103,7 @@ async function unpackSelection(
   const parts = readParts(path, {
     report: (finding) => damage.push(finding),
     isWanted: (name) => contents.isWanted(name),
+    isData: (name) => parseGardenerName(basename(name)) !== undefined,
     onDirectory: (name) => void directories.add(name),
     input: await openStream?.(),
     hasName: packed.isRemote,

@@ -93,6 +93,15 @@ test('keeps only the newest backups by their time', async (t) => {
   assert.deepEqual(backups.map(({ path }) => basename(path)).sort(), ['a', 'c']);
 });
 
+for (const writer of Object.keys(LAYOUTS).filter((one) => one !== 'plain'))
+  test(`orders the backups of ${writer} by their names, whatever the order of a copy`, async (t) => {
+    const newer = await LAYOUTS[writer]!(BACKUP, 2);
+    const folder = writeFiles(scratch(t), { ...(await LAYOUTS[writer]!(BACKUP, 1)), ...newer });
+    const path = join(folder, Object.keys(newer)[0]!);
+    utimesSync(path, 1, 1);
+    assert.equal((await verifyAll([folder], { newest: 1 })).backups[0]!.path, path);
+  });
+
 for (const name of ['young', 'old']) {
   test(`reads the v3 backup in Kubespray's folder ${name}, and never its v2 backup`, async () => {
     const folder = unpacked('wrappers/kubespray.tar.gz', name);

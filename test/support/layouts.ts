@@ -41,6 +41,8 @@ function zstdOf(bytes: Uint8Array): Buffer {
 export interface TestEvent extends Partial<KeyValue> {
   key: Uint8Array;
   modRevision: number;
+  /** Seconds after `EPOCH_SECONDS`. Defaults to the revision. */
+  timeSeconds?: number;
 }
 
 /** Revision N is dated N seconds after this time. */
@@ -50,20 +52,22 @@ export const EPOCH_SECONDS = 1_772_442_000;
 export function deltaOf(events: readonly TestEvent[]): Buffer {
   const base64 = (bytes: Uint8Array | undefined): string | undefined =>
     bytes?.length ? Buffer.from(bytes).toString('base64') : undefined;
-  const items = events.map(({ key, value, createRevision, modRevision, version, lease }) => ({
-    etcdEvent: {
-      type: version ? undefined : 1,
-      kv: {
-        key: base64(key),
-        create_revision: createRevision || undefined,
-        mod_revision: modRevision,
-        version: version || undefined,
-        value: base64(value),
-        lease: lease ? String(lease) : undefined,
+  const items = events.map(
+    ({ key, value, createRevision, modRevision, version, lease, timeSeconds = modRevision }) => ({
+      etcdEvent: {
+        type: version ? undefined : 1,
+        kv: {
+          key: base64(key),
+          create_revision: createRevision || undefined,
+          mod_revision: modRevision,
+          version: version || undefined,
+          value: base64(value),
+          lease: lease ? String(lease) : undefined,
+        },
       },
-    },
-    time: new Date((EPOCH_SECONDS + modRevision) * 1000).toISOString(),
-  }));
+      time: new Date((EPOCH_SECONDS + timeSeconds) * 1000).toISOString(),
+    }),
+  );
   const text = Buffer.from(JSON.stringify(items).replaceAll(/"lease":"(-?\d+)"/g, '"lease":$1'));
   return Buffer.concat([text, createHash('sha256').update(text).digest()]);
 }

@@ -68,6 +68,7 @@ export class Archive {
   packedOffset: number | undefined;
   readonly #names = new EntryNames();
   readonly #isWanted: ((name: string) => boolean) | undefined;
+  readonly #isData: ((name: string) => boolean) | undefined;
   readonly #usage: ArchiveUsage;
   #unpackedBytes = 0;
 
@@ -80,12 +81,14 @@ export class Archive {
     identities?: readonly AgeIdentity[] | undefined;
     onDirectory?: Archive['onDirectory'];
     isWanted?: ((name: string) => boolean) | undefined;
+    isData?: ((name: string) => boolean) | undefined;
   }) {
     this.file = options.file;
     this.report = options.report;
     this.identities = options.identities ?? [];
     this.onDirectory = options.onDirectory;
     this.#isWanted = options.isWanted;
+    this.#isData = options.isData;
     this.sizeBytes = options.sizeBytes;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.#usage = options.usage ?? { unpackedBytes: 0, entryCount: 0 };
@@ -199,7 +202,7 @@ export class Archive {
 
   /**
    * Reports an entry that is skipped. That is never damage, because another tool can read the entry. If it may be data,
-   * the archive is unsupported. A link or a device is data only under the name of a member's file. If the entry collides
+   * the archive is unsupported. A link or a device is data only by its name. If the entry collides
    * with an earlier part, `where.field` names that part.
    */
   leaveOut(name: string, problem: string, where: Where, { isLink = false } = {}): void {
@@ -207,7 +210,9 @@ export class Archive {
     if (this.#isWanted?.(entryName) === false) return;
     const field = this.#names.collisionOf(entryName) ?? this.#names.collisionOf(nameWithin(entryName));
     const mayBeData =
-      kindOfPath(entryName) !== 'foreign' || ((!isLink || field !== undefined) && !TEXT_NAME.test(entryName));
+      kindOfPath(entryName) !== 'foreign' ||
+      this.#isData?.(entryName) === true ||
+      ((!isLink || field !== undefined) && !TEXT_NAME.test(entryName));
     this.note({
       code: 'bundle.entry',
       severity: mayBeData ? 'lossy' : 'note',

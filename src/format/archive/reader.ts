@@ -38,6 +38,8 @@ export interface ReadPartsOptions {
   report: FindingSink;
   /** Selects the skipped entries that are reported. Defaults to all. */
   isWanted?: ((name: string) => boolean) | undefined;
+  /** Selects the names under which a skipped link is data, besides those of a member's files. */
+  isData?: ((name: string) => boolean) | undefined;
   /** Receives the name of each directory entry. */
   onDirectory?: ((name: string) => void) | undefined;
   limits?: Partial<ArchiveLimits> | undefined;
@@ -71,6 +73,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     identities: options.identities,
     onDirectory: options.onDirectory,
     isWanted: options.isWanted,
+    isData: options.isData,
   });
   const input = new ChunkReader(
     archive.limited(source ? extentChunks(source, options) : (options.input ?? stdinChunks(options))),

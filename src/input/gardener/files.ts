@@ -12,7 +12,7 @@ export interface GardenerFile extends FolderEntry, GardenerName {
 export interface GardenerFiles {
   fulls: GardenerFile[];
   deltas: GardenerFile[];
-  /** Folders with the chunks of an upload that is newer than all files. It has failed, or is still running. */
+  /** Temporary files and folders of chunks that are newer than all files. Their upload has failed, or is still running. */
   unfinished: GardenerFile[];
 }
 
@@ -24,7 +24,7 @@ export function gardenerFilesOf(folder: string, entries: readonly FolderEntry[])
       return name ? { ...entry, ...name, path: childOf(folder, entry.name) } : [];
     })
     .sort((a, b) => a.timeMs - b.timeMs || a.revision - b.revision);
-  const files = named.filter(({ isDirectory }) => !isDirectory);
+  const files = named.filter(({ isDirectory, isTemporary }) => !isDirectory && !isTemporary);
   const lastMs = files.at(-1)?.timeMs ?? Infinity;
   return {
     fulls: files.filter(({ isFull }) => isFull),
@@ -62,7 +62,7 @@ export function fullsToTry(
 }
 
 /**
- * Returns the deltas that continue a full backup, in the order in which to apply them.
+ * Returns the deltas that continue a full backup or must agree with it, in the order in which to apply them.
  *
  * A restore makes a cluster use its revisions again, so only time tells which files belong together. A delta from
  * before the full backup can still continue it, because gardener's compaction job stores its result late. It is used
@@ -73,13 +73,16 @@ export function deltasAfter(
   { baseRevision: revision, compactRevision }: { baseRevision: number; compactRevision: number },
   { fulls, deltas }: GardenerFiles,
 ): GardenerFile[] {
-  const beyond = deltas.filter((delta) => delta.revision > revision).sort((a, b) => a.revision - b.revision);
-  const later = beyond.filter(({ timeMs }) => timeMs >= full.timeMs);
+  const later = deltas.filter(({ timeMs }) => timeMs >= full.timeMs);
+  const earlier = deltas.filter((delta) => delta.timeMs < full.timeMs && delta.revision > revision);
   const hasGoneDown = fulls.some((one) => one.timeMs < full.timeMs && one.revision > revision);
-  const needsEarlier = later.length > 0 && later.every(({ firstRevision }) => firstRevision > revision + 1);
-  const used = needsEarlier && compactRevision === revision && !hasGoneDown ? beyond : later;
+  const beyond = later.filter((delta) => delta.revision > revision);
+  const needsEarlier = beyond.length > 0 && beyond.every(({ firstRevision }) => firstRevision > revision + 1);
+  const used = needsEarlier && compactRevision === revision && !hasGoneDown ? [...earlier, ...later] : later;
   const nextMs = fulls.find(({ timeMs }) => timeMs > full.timeMs)?.timeMs ?? Infinity;
-  return used.toSorted((a, b) => Number(a.timeMs > nextMs) - Number(b.timeMs > nextMs));
+  return used.toSorted(
+    (a, b) => Number(a.timeMs > nextMs) - Number(b.timeMs > nextMs) || a.firstRevision - b.firstRevision,
+  );
 }
 
 /** Returns the file with the highest revision that may be from before `timeMs`. */

@@ -77,22 +77,30 @@ export class DeltaHistory implements Disposable {
       key: encodeRevision(revision, sub, isDelete),
       value: keyValue.encode(isDelete ? { key: kv.key } : kv),
     }));
-    const digest = digestOfRows(rows);
     if (revision <= this.revision) {
-      if (revision <= this.compactRevision || digest === this.#digestOf(revision)) return;
+      if (this.#agrees(revision, rows)) return;
       const message = `revision ${revision} in ${file} differs from that in an earlier file`;
       throw new CorruptError('delta.conflict', message, { where: { file } });
     }
     this.#file.append(Buffer.concat(rows.flatMap(({ key, value }) => [sizesOf(key, value), key, value])));
     for (const { kv } of events) this.#keys.add(latin1(kv.key));
-    this.#digests.push(digest);
+    this.#digests.push(digestOfRows(rows));
     this.#ends.push(this.#file.size);
     this.revision = revision;
   }
 
-  #digestOf(revision: number): number {
-    const range = { from: encodeRevision(revision, 0), to: encodeRevision(revision + 1, 0) };
-    return this.#digests[revision - this.baseRevision - 1] ?? digestOfRows(this.#base.scan('key', range));
+  /** Returns whether a known revision has these rows. A compaction can have removed some of them. */
+  #agrees(revision: number, rows: readonly Pair[]): boolean {
+    if (revision > this.baseRevision)
+      return digestOfRows(rows) === this.#digests[revision - this.baseRevision - 1];
+    const stored = this.#base.scan('key', {
+      from: encodeRevision(revision, 0),
+      to: encodeRevision(revision + 1, 0),
+    });
+    if (revision > this.compactRevision) return digestOfRows(rows) === digestOfRows(stored);
+    const digests = new Set(rows.map((row) => digestOfRows([row])));
+    for (const row of stored) if (!digests.has(digestOfRows([row]))) return false;
+    return true;
   }
 
   /**

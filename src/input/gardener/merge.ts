@@ -190,7 +190,12 @@ class Merge {
     const fullDamage = this.#fullDamage.map((message) =>
       damage ? `${message}; any value may be wrong` : `${message}; ${file.name} is used instead`,
     );
-    const losses = [...fullDamage, ...this.#lostEnd(file, revision), ...this.#lostUpload(history)];
+    const losses = [
+      ...fullDamage,
+      ...this.#lostEnd(file, revision),
+      ...this.#lostUpload(history),
+      ...this.#wentBack(file, history),
+    ];
     const isByTime = this.#limit.timeMs < Infinity;
     if (isByTime) this.#notePoint(revision);
     if (revision === baseRevision && losses.length === 0) return { path: database.path, findings };
@@ -225,7 +230,9 @@ class Merge {
     const used = deltasAfter(full, history, this.#files);
     const deltas = [...new Set([...used, ...this.#files.deltas])];
     for (const [index, delta] of deltas.entries()) {
-      const isNeeded = index < used.length && !this.#isAtLimit(history);
+      // Any delta with a revision of the result can contradict it.
+      const isNeeded =
+        index < used.length && (!this.#isAtLimit(history) || delta.firstRevision <= history.revision);
       if (!isNeeded && !checksAllDeltas) continue;
       progress?.(index, deltas.length);
       const report = (finding: Finding): void => void problems.push({ finding, delta });
@@ -261,9 +268,11 @@ class Merge {
 
   #add(events: DeltaEvent[], history: DeltaHistory, delta: GardenerFile): void {
     const [{ timeMs, kv }] = events as [DeltaEvent];
-    if (this.#isAtLimit(history)) return;
-    if (kv.modRevision === history.revision + 1 && timeMs > this.#limit.timeMs) this.#nextMs = timeMs;
-    else history.add(events, delta.path);
+    const isKnown = kv.modRevision <= history.revision;
+    if (!isKnown && this.#isAtLimit(history)) return;
+    if (timeMs <= this.#limit.timeMs || kv.modRevision > history.revision + 1)
+      history.add(events, delta.path);
+    else if (!isKnown) this.#nextMs = timeMs;
   }
 
   async *#read(
@@ -293,6 +302,21 @@ class Merge {
     const message = `the result ends at revision ${revision}, but ${furthest.path} has ${furthest.revision}: ${reason}`;
     this.findings.push({ code: 'delta.gap', severity: 'lossy', message, where: { file: this.#job.folder } });
     return [message, ...conflicts];
+  }
+
+  /** Reports if the newest file is a delta that ends below the compaction, where no row can confirm it. Returns the sentences. */
+  #wentBack(full: GardenerFile, history: DeltaHistory): string[] {
+    const last = this.#files.deltas.at(-1);
+    if (
+      !last ||
+      last.timeMs <= full.timeMs ||
+      last.revision >= history.compactRevision ||
+      this.#isAtLimit(history)
+    )
+      return [];
+    const message = `${last.path} is newer than ${full.name}, but ends at revision ${last.revision}: the cluster may have been restored or wiped`;
+    this.findings.push({ code: 'delta.conflict', severity: 'lossy', message, where: { file: last.path } });
+    return [message];
   }
 
   /** Reports the newest unfinished upload, unless the result has reached its limit. Returns the sentences. */
