@@ -73,16 +73,19 @@ export function deltasAfter(
   { baseRevision: revision, compactRevision }: { baseRevision: number; compactRevision: number },
   { fulls, deltas }: GardenerFiles,
 ): GardenerFile[] {
+  const nextMs = fulls.find(({ timeMs }) => timeMs > full.timeMs)?.timeMs ?? Infinity;
+  const inOrder = (files: readonly GardenerFile[]): GardenerFile[] =>
+    files.toSorted(
+      (a, b) => Number(a.timeMs > nextMs) - Number(b.timeMs > nextMs) || a.firstRevision - b.firstRevision,
+    );
   const later = deltas.filter(({ timeMs }) => timeMs >= full.timeMs);
   const earlier = deltas.filter((delta) => delta.timeMs < full.timeMs && delta.revision > revision);
   const hasGoneDown = fulls.some((one) => one.timeMs < full.timeMs && one.revision > revision);
-  const beyond = later.filter((delta) => delta.revision > revision);
-  const needsEarlier = beyond.length > 0 && beyond.every(({ firstRevision }) => firstRevision > revision + 1);
-  const used = needsEarlier && compactRevision === revision && !hasGoneDown ? [...earlier, ...later] : later;
-  const nextMs = fulls.find(({ timeMs }) => timeMs > full.timeMs)?.timeMs ?? Infinity;
-  return used.toSorted(
-    (a, b) => Number(a.timeMs > nextMs) - Number(b.timeMs > nextMs) || a.firstRevision - b.firstRevision,
-  );
+  if (earlier.length === 0 || compactRevision !== revision || hasGoneDown) return inOrder(later);
+  // Only its first new delta tells the result of a compaction job from that of a restore.
+  const [first] = inOrder(later).filter((delta) => delta.revision > revision);
+  if (first && first.timeMs > nextMs) return [];
+  return inOrder(first && first.firstRevision > revision + 1 ? [...earlier, ...later] : later);
 }
 
 /** Returns the file with the highest revision that may be from before `timeMs`. */

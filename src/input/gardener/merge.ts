@@ -224,15 +224,17 @@ class Merge {
 
   /** Applies the deltas up to the limit or the first gap. Another delta can stand in for a damaged one. */
   async #applyDeltas(full: GardenerFile, history: DeltaHistory): Promise<void> {
-    const { checksAllDeltas } = this.#job;
+    const { checksAllDeltas, until } = this.#job;
     const progress = this.#context.progress?.(`reading the deltas in ${this.#job.folder}`);
     const problems: Array<{ finding: Finding; delta: GardenerFile }> = [];
     const used = deltasAfter(full, history, this.#files);
     const deltas = [...new Set([...used, ...this.#files.deltas])];
     for (const [index, delta] of deltas.entries()) {
+      // Only a delta from after the next full backup could fill a gap, and it may be from after a restore.
+      const isBehindGap = until !== undefined && problems.some(({ finding }) => finding.code === 'delta.gap');
       // Any delta with a revision of the result can contradict it.
-      const isNeeded =
-        index < used.length && (!this.#isAtLimit(history) || delta.firstRevision <= history.revision);
+      const isRelevant = !this.#isAtLimit(history) || delta.firstRevision <= history.revision;
+      const isNeeded = index < used.length && isRelevant && !isBehindGap;
       if (!isNeeded && !checksAllDeltas) continue;
       progress?.(index, deltas.length);
       const report = (finding: Finding): void => void problems.push({ finding, delta });
