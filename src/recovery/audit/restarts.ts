@@ -38,10 +38,12 @@ interface History extends PlacedState {
 
 const CAUSE = 'so it is damaged, or etcd has restarted on a WAL that had lost entries';
 
-/** Records a loss for each database that differs from the replay at its own last entry, if a restart can be the cause. */
+/** Records a loss for each database that differs from the replay at its own last entry, if a restart or another history can be the cause. */
 export async function auditRestarts(audit: AuditCase, source: ProvenSource): Promise<void> {
   const { witnesses, result, claim, losses } = audit;
-  if (result.index <= source.index || result.revision < source.revision) return;
+  // With `--until`, only this comparison shows that a later member descends from a backup.
+  const backup = claim.until && !source.witness?.member ? source.witness : undefined;
+  if (!backup && (result.index <= source.index || result.revision < source.revision)) return;
   let history: History | undefined = { ...source, firstRevisions: [] };
   for (const database of witnesses.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {
     const { name, schema, origin } = database;
@@ -55,13 +57,15 @@ export async function auditRestarts(audit: AuditCase, source: ProvenSource): Pro
     if (!links || !isTied(database, audit)) continue;
     history = links.length > 0 ? await extend(history, links, audit) : history;
     if (!history) return;
-    if (history.firstRevisions.length === 0) continue;
+    const isRestarted = history.firstRevisions.length > 0;
+    if (!isRestarted && !backup) continue;
+    const cause = isRestarted ? CAUSE : `so it is damaged, or ${backup!.name} is of another history`;
     if (await differsInKeys(database, history, audit)) {
-      const message = `any key may be wrong: ${name} has other records than the WAL leads to, ${CAUSE}`;
+      const message = `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`;
       losses.push({ kind: 'values', message });
     }
     if (await differsInAccess(database, history, audit).catch(ignoreDamage)) {
-      const message = `${name} has other leases, users or roles than the WAL leads to, ${CAUSE}`;
+      const message = `${name} has other leases, users or roles than the WAL leads to, ${cause}`;
       losses.push({ kind: 'bucket', message });
     }
   }

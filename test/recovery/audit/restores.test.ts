@@ -6,7 +6,7 @@ import { recover } from '../../../src/ops/recover.ts';
 import type { SimulatedCluster } from '../../fuzz/simulation/cluster.ts';
 import { type Input, writeInput } from '../../fuzz/simulation/files.ts';
 import { flush, simulate } from '../../fuzz/simulation/history.ts';
-import { put } from '../../store/apply/state-machine.ts';
+import { grant, put } from '../../store/apply/state-machine.ts';
 import { randomFor } from '../../support/mutate.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, walPath } from '../../support/simulated-member.ts';
@@ -21,19 +21,23 @@ function apply(cluster: SimulatedCluster, requests: readonly Request[]): void {
 }
 
 /**
- * Restores the backups of revisions 7 and 4 with the same ids. Both clusters make the same `commonCount` writes, and the second
+ * Restores a backup with the `abandoned` requests, and then one of revision 4 without them. The ids stay the same. Both clusters make the same `commonCount` writes, and the second
  * makes and compacts `laterCount` more. Returns a backup of each after the common writes, and the directory of the second.
  */
 async function twoRestores(
   t: TestContext,
-  { commonCount, laterCount }: Record<'commonCount' | 'laterCount', number>,
+  {
+    commonCount,
+    laterCount,
+    abandoned = [put('abandoned'), ...heartbeats(2, 'abandoned')],
+  }: { commonCount: number; laterCount: number; abandoned?: Request[] },
 ): Promise<Record<'abandoned' | 'own' | 'directory', string>> {
   const backups: Input[] = [];
   const [moment] = await simulate(randomFor(1, 1), async (cluster) => {
     await cluster.start(1);
     apply(cluster, [put('a'), put('b'), put('heartbeat')]);
     const early = await cluster.backUp(cluster.members[0]!);
-    apply(cluster, [put('abandoned'), ...heartbeats(2, 'abandoned')]);
+    apply(cluster, abandoned);
     for (const backup of [await cluster.backUp(cluster.members[0]!), early]) {
       await cluster.start(1, { backup, hasNewToken: false });
       apply(cluster, heartbeats(commonCount, 'leader'));
@@ -76,6 +80,17 @@ describe('with a point that the restored member has compacted', () => {
     test(`rejects revision ${revision} from another restore with ${commonCount} common writes`, async (t) => {
       const { directory, abandoned } = await twoRestores(t, { commonCount, laterCount: 20 });
       assert.equal(await verdictOf([directory, abandoned], revision), 'PARTIAL');
+    });
+
+  for (const commonCount of [2, 16])
+    test(`rejects another restore that differs only by a lease, with ${commonCount} common writes`, async (t) => {
+      const { directory, abandoned } = await twoRestores(t, {
+        commonCount,
+        laterCount: 20,
+        abandoned: [grant(9n)],
+      });
+      for (const revision of [4 + commonCount, 8 + commonCount])
+        assert.equal(await verdictOf([directory, abandoned], revision), 'PARTIAL');
     });
 
   test('accepts a backup from which the WAL leads to the database of the member', async (t) => {
