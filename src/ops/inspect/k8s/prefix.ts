@@ -8,14 +8,14 @@ import { eachRecord } from '../../../store/mvcc/records.ts';
 /** Number of objects after which one prefix has won. */
 const VOTES_ENOUGH = 1000;
 
-/** Returns the prefix under which most built-in objects lie. The default wins as soon as one key has it. */
+/** Returns the prefix under which most built-in objects lie. Any key counts for the default, which also wins a tie. */
 export async function findRegistryPrefix(rows: BackendView, pacer: Pacer): Promise<string> {
   const votes = new Map([[REGISTRY_PREFIX, 0]]);
   await eachRecord(rows, { pacer, report() {} }, ({ isEmpty, keyStart, keyEnd }, { value }) => {
     const key = isEmpty ? '' : latin1(value.subarray(keyStart, keyEnd));
     const prefix = key.startsWith(`${REGISTRY_PREFIX}/`) ? REGISTRY_PREFIX : prefixOfObject(key);
     if (prefix === undefined) return true;
-    const count = prefix === REGISTRY_PREFIX ? Infinity : (votes.get(prefix) ?? 0) + 1;
+    const count = (votes.get(prefix) ?? 0) + 1;
     votes.set(prefix, count);
     return count < VOTES_ENOUGH && votes.size < VOTES_ENOUGH;
   });

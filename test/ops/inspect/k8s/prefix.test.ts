@@ -9,7 +9,8 @@ import { buildDatabase, put } from '../../../store/database-builder.ts';
 const CASES: ReadonlyArray<readonly [prefix: string, ...keys: string[]]> = [
   ['/kubernetes.io', '/openshift.io/routes/a/b', '/kubernetes.io/pods/a/b'],
   ['/tenants/a', '/other/pods/a/b', '/tenants/a/secrets/a/b', '/tenants/a/namespaces/a'],
-  ['/registry', '/other/pods/a/b', '/other/pods/a/c', '/registry/health'],
+  ['/other', '/registry/health', '/other/pods/a/b', '/other/pods/a/c'],
+  ['/registry', '/other/pods/a/b', '/registry/health'],
   ['/registry', 'plain'],
 ];
 
