@@ -16,14 +16,15 @@ export async function withNewestBackup(
 ): Promise<ToolError> {
   const [directory = ''] = operands;
   const list = await listBackups(directory, {}, plainContext());
-  const newest = list.isFolder ? newestBackupOf(list) : undefined;
+  const backups = list.backups.filter(({ sizeBytes }) => sizeBytes !== undefined);
+  const newest = list.isFolder ? newestBackupOf({ ...list, backups }) : undefined;
   if (newest === undefined || newest.path === directory) return error;
-  const count = list.backups.length === 1 ? 'one backup' : `${list.backups.length} backups`;
+  const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
   const words = flags.map(({ name, value }) => argument(`${flagText(name)}=${value}`));
   const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   return new ToolError(error.code, message, {
-    hint: `use the one that was modified last: ${command}`,
+    hint: `use the newest: ${command}`,
     cause: error,
   });
 }

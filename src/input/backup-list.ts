@@ -242,22 +242,30 @@ function gardenerBackups(folder: string, parts: readonly FolderEntry[]): ListedB
   ];
 }
 
-/** Orders backups from oldest to newest. An unknown time comes last and a time in the future first, so neither hides a failure. */
-function byTime(backups: readonly ListedBackup[]): ListedBackup[] {
+/**
+ * Orders backups from oldest to newest. An unknown time comes last. `postdated` are those with a time in the future, which can
+ * be the newest or not.
+ */
+function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
   const latestMs = Date.now() + CLOCK_SKEW_MS;
-  const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number =>
-    modifiedMs > latestMs ? modifiedMs - Number.MAX_SAFE_INTEGER : modifiedMs;
   // A copy or an upload gives the files new times in any order, so the names decide if they can.
-  const named = new Map(backups.map((backup) => [backup, timeInName(backup.path)]));
-  const latestName = timeInName(new Date(latestMs + ZONE_OFFSET_MS_MAX).toISOString())!;
-  const isNamed = [...named.values()].every((time) => time !== undefined && time <= latestName);
-  return backups.toSorted(
-    (a, b) => (isNamed && Number(named.get(a)) - Number(named.get(b))) || timeOf(a) - timeOf(b),
-  );
+  const named = new Map(backups.map((backup) => [backup, Number(timeInName(backup.path))]));
+  const latestName = Number(timeInName(new Date(latestMs + ZONE_OFFSET_MS_MAX).toISOString()));
+  const isNamed = [...named.values()].every((time) => time <= latestName);
+  const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number => modifiedMs;
+  const isPostdated = (backup: ListedBackup): boolean => !isNamed && timeOf(backup) > latestMs;
+  const compare = (a: ListedBackup, b: ListedBackup): number =>
+    Number(!a.isSuperseded) - Number(!b.isSuperseded) ||
+    (isNamed && named.get(a)! - named.get(b)!) ||
+    timeOf(a) - timeOf(b);
+  return {
+    ordered: backups.filter((one) => !isPostdated(one)).sort(compare),
+    postdated: backups.filter(isPostdated),
+  };
 }
 
 function withNewest(list: BackupList, count: number): BackupList {
-  const older = new Set(byTime(list.backups).slice(0, -count));
+  const older = new Set(byTime(list.backups).ordered.slice(0, -count));
   if (older.size === 0) return list;
   const reason = `${plural(older.size, 'backup')} before the newest ${count}`;
   return {
@@ -271,7 +279,13 @@ function withNewest(list: BackupList, count: number): BackupList {
 export function newestBackupOf({ backups }: BackupList): ListedBackup | undefined {
   const isLikely = ({ path, parts }: ListedBackup): boolean =>
     parts !== undefined || isS3Url(path) || isBackup(path) || isArchive(path);
-  return backups.some(isLikely) ? byTime(backups).findLast(({ isSuperseded }) => !isSuperseded) : undefined;
+  const { ordered, postdated } = byTime(backups);
+  return backups.some(isLikely) ? (ordered.at(-1) ?? postdated.at(-1)) : undefined;
+}
+
+/** Returns a backup whose time in the future makes the order unknown, if there is one. */
+export function postdatedBackupOf({ backups }: BackupList): ListedBackup | undefined {
+  return backups.length > 1 ? byTime(backups).postdated.find(({ isSuperseded }) => !isSuperseded) : undefined;
 }
 
 function isArchive(path: string): boolean {

@@ -17,6 +17,7 @@ import {
   type ListOptions,
   newestBackupOf,
   noBackupError,
+  postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
@@ -154,6 +155,15 @@ async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: numb
 async function chooseBackup(operand: string, options: ListOptions, context: Context): Promise<ListedBackup> {
   const list = await listBackups(operand, options, context);
   if (list.error) throw list.error;
+  const postdated = postdatedBackupOf(list);
+  if (postdated)
+    throw new ToolError(
+      'kind.several',
+      `cannot tell the newest backup: ${postdated.path} has a time in the future`,
+      {
+        hint: 'name one backup, and check the clock of the host that wrote this one',
+      },
+    );
   const newest = list.isFolder ? (newestBackupOf(list) ?? list.backups.at(-1)) : undefined;
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);

@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { drill } from '../../src/ops/drill.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
@@ -136,10 +137,11 @@ test('checks the backup in a dated copy of a data directory', async (t) => {
   assert.equal(basename((await verifyAll([folder])).backups[0]!.path), 'snapshot.db');
 });
 
-test('does not count a file from the future among the newest', async (t) => {
-  const folder = writeFiles(scratch(t), { future: BACKUP, new: Buffer.alloc(0) });
+test('checks a file from the future besides the newest', async (t) => {
+  const folder = writeFiles(scratch(t), { future: Buffer.alloc(0), new: Buffer.alloc(0) });
   utimesSync(join(folder, 'future'), 2 ** 32, 2 ** 32);
-  assert.equal((await verifyAll([folder], { newest: 1 })).outcome, 'damage');
+  assert.equal((await verifyAll([folder], { newest: 1 })).counts.damaged, 2);
+  await assert.rejects(drill(folder, {}, context), { message: /time in the future/ });
 });
 
 test('does not repeat a presigned URL', async () => {
