@@ -35,6 +35,7 @@ import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recove
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
+import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
@@ -116,7 +117,7 @@ function assertMergedIsAlone(inputs: readonly OpenedInput[], { walDir }: Recover
     'delta.alone',
     `the deltas of gardener in ${merged.name} cannot be combined with ${other}`,
     {
-      hint: 'recover each on its own, and compare the results with etcdkit diff; or pass only a file Full-* with the others',
+      hint: 'recover each on its own, and compare the results with etcdkit diff; pass only a file Full-* with the others; or skip a file with --exclude',
     },
   );
 }
@@ -129,7 +130,7 @@ async function openWithFiles(
 ): Promise<OpenedInput> {
   const input = await openDamagedInput(
     path,
-    { walDir, appliesWalToFile: true, until, parts, compacts: true },
+    { walDir, appliesWalToFile: true, until, parts, compacts: true, checkFull: checkFullBackup },
     context,
   );
   try {

@@ -7,6 +7,7 @@
  */
 import { disposableList } from '../../bytes/closing.ts';
 import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
+import type { Source } from '../../bytes/disk/source.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, findingOf, ToolError } from '../../errors.ts';
@@ -16,7 +17,8 @@ import { schemaOfView } from '../../member/schema-reader.ts';
 import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { boltTarget, createFile } from '../../store/new-file.ts';
 import { rewrite, viewSource } from '../../store/rewrite.ts';
-import { encodeOrigin, ORIGIN_KEY } from '../../store/schema/origin.ts';
+import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import { encodeIndex } from '../../store/schema/rows.ts';
 import type { Context } from '../context.ts';
 import type { FolderEntry } from '../folder-entry.ts';
 import { streamSourceOf } from '../sources.ts';
@@ -31,6 +33,7 @@ import {
 } from './files.ts';
 import { DeltaHistory } from './history.ts';
 
+const DELTA_DOUBT = 'deltas hold only keys, so changes of users, roles and leases are missing';
 /** Time after which an upload counts as failed. */
 const UPLOAD_MS_MAX = 3_600_000;
 
@@ -39,7 +42,9 @@ export interface MergeOptions {
   parts?: readonly FolderEntry[] | undefined;
   /** The point to stop at. Only a revision or a time ends the deltas early; other kinds are left to the caller. */
   until?: { revision: number } | { timeMs: number } | object | undefined;
-  /** Compacts the result at its last revision. */
+  /** Throws `CorruptError` if a full backup is damaged. The rewrite can otherwise hide damage that has a valid SHA-256. */
+  checkFull?: ((source: Source, pacer: Pacer) => Promise<unknown>) | undefined;
+  /** Compacts the result at its last revision. That drops the evidence of damage, so pass `checkFull` too. */
   compacts?: boolean | undefined;
   /** Also checks the deltas that the result does not need. */
   checksAllDeltas?: boolean | undefined;
@@ -169,7 +174,7 @@ class Merge {
     try {
       database = openDatabase(path);
       const countBefore = this.findings.length;
-      await assertSealed(database).catch((error: unknown) => this.addDamage(error, file));
+      await this.#assertIntact(database).catch((error: unknown) => this.addDamage(error, file));
       const history = new DeltaHistory(database, this.#context.disk);
       const resources = disposableList<Disposable>(history, database);
       const damage = this.findings[countBefore];
@@ -178,6 +183,13 @@ class Merge {
       database?.close();
       return this.addDamage(error, file);
     }
+  }
+
+  /** The result gets a new SHA-256, so the full backup must be intact. */
+  async #assertIntact(database: Database): Promise<void> {
+    if (!database.trailer) throw new CorruptError('backup.digest-missing', 'it does not end with a SHA-256');
+    await assertDigest(database, startDigest(database));
+    await this.#job.checkFull?.(database.source, this.#pacer);
   }
 
   async build(base: Base): Promise<Merged> {
@@ -207,13 +219,18 @@ class Merge {
       this.#pacer,
     );
     const applied = `applied ${plural(revision - baseRevision, 'revision')} from deltas to ${file.name}`;
+    const schema = schemaOfView(rows, file.path, () => {});
+    const inherited = originOf(schema, baseRevision);
     const origin = {
       command: 'delta replay',
-      changes: [...losses, applied, ...changes],
-      doubt: 'deltas hold only keys, so changes of users, roles and leases are missing',
-      isLossy: losses.length > 0,
+      changes: [...losses, ...(inherited?.changes ?? []), applied, ...changes],
+      doubt: [inherited?.doubt ?? [], DELTA_DOUBT].flat().join('; '),
+      isLossy: losses.length > 0 || inherited?.isLossy,
     };
-    const state = { ...schemaOfView(rows, file.path, () => {}), revision };
+    // etcd 3.4 stores its first consistent index with its first key.
+    const consistentIndex = schema.consistentIndex ?? 1;
+    rows.put('meta', Buffer.from('consistent_index'), encodeIndex(consistentIndex));
+    const state = { ...schema, consistentIndex, revision };
     rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
     const source = viewSource(rows, database.source.size);
     await createFile(this.#context.disk, output, (created) =>
@@ -343,9 +360,3 @@ class Merge {
 }
 
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace('.000', '');
-
-/** The result gets a new SHA-256, so the one of the full backup must match. */
-async function assertSealed(database: Database): Promise<void> {
-  if (!database.trailer) throw new CorruptError('backup.digest-missing', 'it does not end with a SHA-256');
-  await assertDigest(database, startDigest(database));
-}

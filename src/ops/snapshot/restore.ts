@@ -25,6 +25,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
 import { isEdited, originOf } from '../../store/schema/origin.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
+import { checkFullBackup } from '../full-backup-check.ts';
 import { assertOutside } from '../output-path.ts';
 import { describeLosses, describeRecovery } from '../recover-summary.ts';
 import { type Bump, hasKubernetesData, planBump } from './restore/bump.ts';
@@ -122,7 +123,13 @@ export async function restoreSnapshot(
   await using sharing = sharingInputs(context);
   using input = await open(
     path,
-    { walDir: options.sourceWalDir, until: options.until, parts: options.parts, compacts: true },
+    {
+      walDir: options.sourceWalDir,
+      until: options.until,
+      parts: options.parts,
+      compacts: true,
+      checkFull: checkFullBackup,
+    },
     sharing,
   );
   return await input.withDisplayPaths(restoreOpened(input, options));

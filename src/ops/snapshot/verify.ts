@@ -9,6 +9,7 @@ import type { Context } from '../../input/context.ts';
 import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
 import { isNamedAsBackup } from '../../input/layouts.ts';
 import { assertNotV2Backup } from '../../member/v2-backup.ts';
+import { checkFullBackup } from '../full-backup-check.ts';
 import {
   type LayerFindingSink,
   reportForEngine,
@@ -22,7 +23,13 @@ export interface VerifySnapshotOptions
     Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>,
     Omit<
       InputOptions,
-      'skipsLevelCopy' | 'appliesWalToFile' | 'isInPlace' | 'until' | 'compacts' | 'checksAllDeltas'
+      | 'skipsLevelCopy'
+      | 'appliesWalToFile'
+      | 'isInPlace'
+      | 'until'
+      | 'compacts'
+      | 'checksAllDeltas'
+      | 'checkFull'
     > {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
@@ -40,7 +47,11 @@ export async function verifySnapshot(
 ): Promise<VerifyReport> {
   const onFinding: LayerFindingSink = (finding) => options.onFinding?.(path, finding);
   try {
-    using input = await openInput(path, { ...options, checksAllDeltas: true }, context);
+    using input = await openInput(
+      path,
+      { ...options, checksAllDeltas: true, checkFull: checkFullBackup },
+      context,
+    );
     const checked = await input.withDisplayPaths(
       verifyOpened(input, {
         ...options,

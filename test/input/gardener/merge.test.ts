@@ -8,7 +8,15 @@ import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import type { Until } from '../../../src/state/until.ts';
-import { buildDatabase, compactedAt, leaseRow, put, sealed, text } from '../../store/database-builder.ts';
+import {
+  buildDatabase,
+  compactedAt,
+  leaseRow,
+  metaRows,
+  put,
+  sealed,
+  text,
+} from '../../store/database-builder.ts';
 import { tarOf } from '../../support/archives.ts';
 import { changeValue } from '../../support/backup-series.ts';
 import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';
@@ -339,6 +347,47 @@ test('takes the age of a folder from its last file', async (t) => {
   const folder = folderOf(t, full(5), delta(6, 9));
   utimesSync(join(folder, gardenerName('Incr', 6, 9)), 1, 1);
   assert.equal((await verifyAll([folder])).newest?.modifiedMs, 1000);
+});
+
+test('does not let the compaction hide damage that has a valid SHA-256', async (t) => {
+  const records = [put(2, 'k2'), put(4, 'k4')];
+  const folder = folderOf(
+    t,
+    { [gardenerName('Full', 0, 4)]: sealed(buildDatabase({ records })) },
+    delta(5, 6),
+  );
+  assert.equal((await recover([folder], {}, context)).verdict, 'PARTIAL');
+  const target = { dataDir: join(scratch(t), 'data') };
+  await assert.rejects(restoreSnapshot(folder, { target }, context), { code: 'mvcc.gap' });
+});
+
+test('keeps the losses of a full backup that is a partial recovery', async (t) => {
+  const folder = folderOf(t, delta(8, 9));
+  await recover(
+    [folderOf(t, full(5), delta(6, 7), delta(9, 9))],
+    { output: join(folder, gardenerName('Full', 0, 7)) },
+    context,
+  );
+  const { verdict, revision } = await recover([folder], {}, context);
+  assert.deepEqual([verdict, revision], ['PARTIAL', 9]);
+});
+
+test('continues an empty backup of etcd 3.4, which has no consistent index', async (t) => {
+  const meta = metaRows({
+    consistent_index: undefined,
+    term: undefined,
+    confState: undefined,
+    storageVersion: undefined,
+  });
+  const empty = sealed(buildDatabase({ records: [], buckets: { meta } }));
+  const folder = folderOf(t, { [gardenerName('Full', 0, 1)]: empty }, delta(2, 3));
+  assert.equal((await verifyAll([folder])).outcome, 'good');
+});
+
+test('takes the deltas for the newest backup, even if an older full backup was copied last', async (t) => {
+  const folder = folderOf(t, full(3), full(5), delta(6, 9));
+  utimesSync(join(folder, gardenerName('Incr', 6, 9)), 1, 1);
+  assert.equal((await recover([folder], { newest: 1 }, context)).revision, 9);
 });
 
 test('refuses to combine deltas with another input, which the audit could not compare with them', async (t) => {
