@@ -88,6 +88,13 @@ test('passes over a member without a leader, and one with a damaged database', a
   await assert.rejects(run(first!, scratch(t)), { code: 'backup.unhealthy' });
 });
 
+test('takes the member that the alarm CORRUPT names last', async (t) => {
+  const [corrupt, other] = await Promise.all(
+    [{ isCorrupt: true }, {}].map((over) => startBackupSource(t, over)),
+  );
+  assert.equal((await run(corrupt!, scratch(t), { fallbacks: [other!.endpoint] })).endpoint, other!.endpoint);
+});
+
 test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
   const [wiped, old] = [
     await startBackupSource(t, { clusterId: 8n, revision: 3 }),

@@ -1,7 +1,8 @@
 /** A member from which `backup` can take backups. A test sets its state. */
 import type { TestContext } from 'node:test';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';
-import { statusResponse } from '../../src/format/proto/maintenance-service.ts';
+import { alarmResponse, statusResponse } from '../../src/format/proto/maintenance-service.ts';
+import { ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { sendBackup, startSnapshotServer } from './snapshot-server.ts';
 
@@ -12,6 +13,8 @@ export interface BackupSource {
   revision: number;
   /** Whether its last record contradicts itself. */
   isDamaged: boolean;
+  /** Whether the alarm CORRUPT names it. */
+  isCorrupt: boolean;
   /** Runs after the state for a backup is fixed, and before it is sent. */
   beforeSending: () => Promise<unknown>;
 }
@@ -25,6 +28,7 @@ export async function startBackupSource(
     leader: 1n,
     revision: 5,
     isDamaged: false,
+    isCorrupt: false,
     beforeSending: async () => {},
     ...over,
   };
@@ -40,7 +44,13 @@ export async function startBackupSource(
     },
     {
       '/etcdserverpb.Maintenance/Status': () =>
-        statusResponse.encode({ header: header(), leader: source.leader }),
+        statusResponse.encode({
+          header: header(),
+          leader: source.leader,
+          errors: source.isCorrupt ? ['alarm:CORRUPT'] : [],
+        }),
+      '/etcdserverpb.Maintenance/Alarm': () =>
+        alarmResponse.encode({ alarms: [{ memberId: 1n, alarm: ALARM_TYPE.corrupt }] }),
       '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
     },
   );

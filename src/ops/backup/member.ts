@@ -2,6 +2,7 @@
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -14,6 +15,8 @@ export interface HealthyMember {
   revision: number;
   /** The alarms that etcd reports, in its words. */
   alarms: string[];
+  /** Whether the alarm CORRUPT names this member. */
+  isCorrupt: boolean;
 }
 
 /**
@@ -36,7 +39,12 @@ function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): 
     // A linearizable read waits until the member has caught up with the leader.
     const { header } = await client.call('Range', { key: Uint8Array.of(0), countOnly: true }, options);
     const { clusterId = 0n, memberId = 0n, revision = 0 } = header ?? {};
+    // A user may lack the permission for this.
+    const active =
+      errors.length > 0 ? await client.call('Alarm', {}, options).catch(failureOfMember) : undefined;
+    const alarms = !active || active instanceof ToolError ? [] : active.alarms;
     return {
+      isCorrupt: alarms.some((one) => one.alarm === ALARM_TYPE.corrupt && one.memberId === memberId),
       endpoint: server.endpoint,
       clusterId,
       memberId,
@@ -63,7 +71,7 @@ export function failureOfMember(error: unknown): ToolError {
 }
 
 /**
- * Asks all endpoints, and returns the healthy members in their order, and an error for each other one. A wiped member
+ * Asks all endpoints, and returns the healthy members in their order, with a corrupt one last, and an error for each other one. A wiped member
  * can start a cluster of its own, so only the cluster with the most members counts, or else the one with more writes.
  */
 export async function chooseMembers(
@@ -79,7 +87,7 @@ export async function chooseMembers(
   const peersOf = (member: HealthyMember): HealthyMember[] =>
     healthy.filter((one) => one.clusterId === member.clusterId);
   const [best] = healthy.toSorted((a, b) => peersOf(b).length - peersOf(a).length || b.revision - a.revision);
-  const members = best ? peersOf(best) : [];
+  const members = best ? peersOf(best).sort((a, b) => Number(a.isCorrupt) - Number(b.isCorrupt)) : [];
   for (const { endpoint, clusterId } of healthy.filter((one) => !members.includes(one)))
     errors.push(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
