@@ -5,7 +5,7 @@
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
 import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError } from '../../errors.ts';
@@ -123,6 +123,21 @@ export class DeltaHistory implements Disposable {
     });
     if (conflict !== undefined) this.revision = conflict - 1;
     return conflict;
+  }
+
+  /** Returns the first revision of the history for which a later full backup has another row. Throws `CorruptError`. */
+  async findDifference(later: Database, pacer: Pacer): Promise<number | undefined> {
+    const own = this.#records();
+    let row = own.next().value as Pair | undefined;
+    let difference: number | undefined;
+    await eachRecord(new BoltView(later.source), { pacer }, ({ main }, { key, value }) => {
+      if (main > this.revision) return false;
+      while (row && compareBytes(row.key, key) < 0) row = own.next().value as Pair | undefined;
+      const known = row && compareBytes(row.key, key) === 0 ? row.value : undefined;
+      if (known ? compareBytes(known, value) !== 0 : main > this.compactRevision) difference = main;
+      return difference === undefined;
+    });
+    return difference;
   }
 
   /** Yields the rows of bucket `key`. `at` is the position of a value in the sequence of all values. */

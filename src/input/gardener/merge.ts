@@ -117,6 +117,8 @@ class Merge {
   readonly #limit: GardenerLimit;
   /** Time of the first revision after the limit, once it was read. */
   #nextMs: number | undefined;
+  /** Time in the name of the last delta that has added a revision. */
+  #lastUsedMs = 0;
   /** A sentence for each full backup that is unreadable or fails its SHA-256. */
   readonly #fullDamage: string[] = [];
   /** The first contradiction between the files. */
@@ -158,8 +160,7 @@ class Merge {
 
   /** Records an error about the content of a file, and rethrows any other error. */
   addDamage(error: unknown, { path }: GardenerFile): undefined {
-    const isEmpty = error instanceof ToolError && error.code === 'kind.empty';
-    if (!isEmpty && !(error instanceof CorruptError)) throw error;
+    if (!isDamage(error)) throw error;
     const { code, message } = error;
     const isOwn = error.where?.file === path;
     const text = isOwn ? message : `${path} is damaged: ${message}`;
@@ -198,6 +199,7 @@ class Merge {
     const { findings } = this;
     await this.#applyDeltas(file, history);
     const { baseRevision, revision } = history;
+    if (until !== undefined && revision > baseRevision) await this.#compareWithNextFull(file, history);
     // Even if the deltas make up for a damaged full backup, its users and roles are lost.
     const fullDamage = this.#fullDamage.map((message) =>
       damage ? `${message}; any value may be wrong` : `${message}; ${file.name} is used instead`,
@@ -281,6 +283,27 @@ class Merge {
     }
   }
 
+  /** A restore whose full backup is missing joins the deltas of two histories. The next full backup can show that. */
+  async #compareWithNextFull(base: GardenerFile, history: DeltaHistory): Promise<void> {
+    const later = this.#files.fulls.filter(({ timeMs }) => timeMs > base.timeMs);
+    const next = later.find(({ timeMs }) => timeMs >= this.#lastUsedMs) ?? later.at(-1);
+    if (!next || this.#conflict !== undefined) return;
+    const compare = async (): Promise<number | undefined> => {
+      using database = openDatabase((await this.#job.open(next.path)).path);
+      const revision = await history.findDifference(database, this.#pacer);
+      if (revision !== undefined) await this.#assertIntact(database);
+      return revision;
+    };
+    // The result does not need that file, so its damage is ignored.
+    const revision = await compare().catch((error: unknown) => {
+      if (!isDamage(error)) throw error;
+    });
+    if (revision === undefined) return;
+    const message = `revision ${revision} in ${next.path} differs from that in the earlier files`;
+    this.#conflict = message;
+    this.findings.push({ code: 'delta.conflict', severity: 'lossy', message, where: { file: next.path } });
+  }
+
   #isAtLimit({ revision }: DeltaHistory): boolean {
     return revision >= this.#limit.revision || this.#nextMs !== undefined;
   }
@@ -292,6 +315,7 @@ class Merge {
     if (timeMs <= this.#limit.timeMs || kv.modRevision > history.revision + 1)
       history.add(events, delta.path);
     else if (!isKnown) this.#nextMs = timeMs;
+    if (!isKnown && kv.modRevision === history.revision) this.#lastUsedMs = delta.timeMs;
   }
 
   async *#read(
@@ -357,6 +381,10 @@ class Merge {
       `${this.#job.folder}: revision ${revision} at ${timeText(this.#limit.timeMs)}; ${next}`,
     );
   }
+}
+
+function isDamage(error: unknown): error is ToolError {
+  return error instanceof CorruptError || (error instanceof ToolError && error.code === 'kind.empty');
 }
 
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace('.000', '');
