@@ -112,7 +112,7 @@ async function auditClaim(
   if (source) await auditDroppedPuts(audit, source);
   const doubt = audit.doubt ?? source?.witness?.origin?.doubt;
   if (doubt !== undefined) audit.limits.push(doubt);
-  if (source && confirmedRevision < source.revision) auditAlarms(audit, source);
+  if (source) auditAlarms(audit, source, confirmedRevision);
   await auditEnd(audit, source !== undefined);
   auditV2Keys(audit);
   if (source && claim.until) await auditGoal(claim.until, audit, setting);
@@ -142,9 +142,20 @@ async function auditClaim(
 }
 
 /** A CORRUPT alarm shows that some member differs from the others, and the source may be that one. */
-function auditAlarms({ result, losses }: AuditCase, { witness, index }: ProvenSource): void {
+function auditAlarms(
+  { result, witnesses, losses }: AuditCase,
+  { witness, index, revision }: ProvenSource,
+  confirmedRevision: number,
+): void {
   if (!witness || index === 0 || !result.schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
     return;
+  // A backup does not name its member, so only two directories are certainly of two members.
+  const memberIds = witnesses.databases.flatMap((one) =>
+    one.damage === undefined && one.revision >= revision
+      ? (one.member?.wal?.wal.reader.metadata?.nodeId ?? [])
+      : [],
+  );
+  if (confirmedRevision >= revision && new Set(memberIds).size > 1) return;
   const message = `a value may be wrong: alarm CORRUPT is active, and no other member confirms ${witness.name}`;
   losses.push({ kind: 'values', message });
 }

@@ -239,14 +239,14 @@ describe('a record below the compaction, beside a purged WAL', () => {
   }
 });
 
-test('doubts a member with a CORRUPT alarm, unless another database confirms it', async (t) => {
+test('doubts a member with a CORRUPT alarm, although a backup, which may be its own, confirms it', async (t) => {
   const member = await branch(t, 'a', 3);
   const alarm = { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.corrupt };
   const backup = await backupOf(t, member);
   member.apply({ alarm });
   const dataDir = await member.directory();
   await assertDoubted(/alarm CORRUPT is active/, dataDir);
-  await assertProven(dataDir, backup);
+  await assertDoubted(/alarm CORRUPT is active/, dataDir, backup);
 });
 
 describe('doubts a changed row that only another derivation covers', () => {
