@@ -60,7 +60,7 @@ export function describeRecovery(report: RecoverReport): string[] {
   const name = BASES[base.kind](base.path);
   const dropped = revision < base.revision ? `, without the revisions after ${revision}` : '';
   return [
-    ...(until === undefined ? [] : [`stopped at ${until}`]),
+    ...(until === undefined ? [] : [`stopped at ${until}; leases, users and roles may be later`]),
     to > from ? `${entries} applied to ${name}` : `the result is built from ${name}${dropped}`,
     ...describeAssumption(report).map((sentence) => `assumed: ${sentence}`),
     describeVerdict(report),

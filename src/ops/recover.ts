@@ -14,6 +14,7 @@ import {
   UnsupportedError,
   UsageError,
 } from '../errors.ts';
+import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import {
   type BackupList,
   backupsBesideWal,
@@ -232,6 +233,11 @@ export async function openRecovery(
     const unmentioned = audit.damaged.flatMap(({ name, damage }) =>
       mentioned.includes(name) ? [] : `${name} is damaged: ${damage}`,
     );
+    const schema = schemaOfView(plan.rows, base.path, () => {});
+    const isCorrupt = schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt);
+    const alarmWarnings = isCorrupt
+      ? ['alarm CORRUPT is active in the result, so restore needs --accept-loss']
+      : [];
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
       laterPaths: recoveryInputs.namesBeyond(revision),
@@ -247,7 +253,7 @@ export async function openRecovery(
       origin: plan.origin,
       losses,
       affected: groupByUncertainty(affectedKeys()),
-      warnings: [...skipped, ...unreadable, ...plan.warnings, ...unmentioned],
+      warnings: [...skipped, ...unreadable, ...plan.warnings, ...unmentioned, ...alarmWarnings],
       backup: undefined,
       tookMs: 0,
     };
@@ -255,7 +261,7 @@ export async function openRecovery(
       const inputBytes = recoveryInputs.sizeBytes;
       const rows = new Overlay(plan.rows);
       const origin = originOfResult(report, audit, { command, earlier: plan.origin });
-      const state = { ...schemaOfView(rows, base.path, () => {}), revision };
+      const state = { ...schema, revision };
       rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
       return writeBackup({ open: () => viewSource(rows, inputBytes), inputBytes }, staged, context);
     };

@@ -8,7 +8,7 @@ import { kindOfPath } from '../../format/datadir.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { snapIndexOf } from '../../input/member-files.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
-import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
+import type { EffectiveWal, EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
 import { scanLastPosition } from '../../state/last-position.ts';
@@ -376,9 +376,16 @@ function findGap(wals: readonly WalWitness[], audit: AuditCase): string | undefi
     ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
     lastSnapIndex(wals, audit),
   );
-  return last > reach
-    ? `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`
-    : undefined;
+  if (last > reach) return `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`;
+  // A hard state behind damage can commit entries that have replaced the readable ones.
+  const spans = wals.flatMap(({ wal }) => wal.spans());
+  const isHeld = ({ commit, reader }: EffectiveWal): boolean =>
+    spans.some((span) => span.commit >= commit || span.termAt(commit) === reader.state!.term);
+  const ahead = wals.find(({ wal }) => wal.commit > audit.result.index && !isHeld(wal));
+  return (
+    ahead &&
+    `${ahead.name} shows that entry ${ahead.wal.commit} is committed, but that entry may be unreadable`
+  );
 }
 
 /** Returns the highest index in the name of a raft snapshot, or 0. All entries up to it are committed. */

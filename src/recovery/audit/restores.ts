@@ -47,14 +47,16 @@ export async function findWeakTie(
 
 /** Records what the restored members leave open although none of their entries was applied: the end, or the point of `--until`. */
 export async function auditRestores(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { witnesses, ownWals, claim, losses, limits } = audit;
+  const { witnesses, ownWals, claim, losses } = audit;
   const { witness } = source;
   if (!witness) return;
   const others = witnesses.wals.filter((one) => beginsAtRestore(one) && one !== witness.member?.wal);
   for (const one of claim.until ? others : [])
     if (!ownWals.has(one)) auditRestorePoint(one, witness.name, audit);
   const own = others.filter((one) => ownWals.has(one));
-  if (witness.member || own.length === 0) return;
+  // A derived backup records this doubt itself, and the files that it was made from are compared with it.
+  const isDerived = witness.origin !== undefined && witnesses.databases.some(({ origin }) => !origin);
+  if (witness.member || isDerived || own.length === 0) return;
   // These WALs have common entries, so one tie suffices.
   for (const one of own) if ((await countFewCommonWrites(one, source, audit)) === undefined) return;
   const reason = otherRestore(own[0]!, witness.name);
@@ -62,7 +64,7 @@ export async function auditRestores(audit: AuditCase, source: ProvenSource): Pro
     statesBeside(one, audit).some(({ revision }) => revision >= source.revision),
   );
   if (isRefuted) losses.push({ kind: 'history', message: `any key may be wrong: ${reason}` });
-  else limits.push(reason);
+  else audit.doubt ??= 'the WAL may be from another restore than the backup';
 }
 
 /** Returns the number of common writes, unless they or the database beside the WAL tie it to the source. */

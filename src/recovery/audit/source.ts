@@ -190,6 +190,8 @@ function findObstacle(
   const [first] = links;
   if (!first) return undefined;
   const { index, term, witness } = source;
+  if (!witness && audit.result.schema.members.length === 0)
+    return 'the WAL adds no member, so it was rewritten, probably by etcdctl backup';
   const forcedIndex = Math.max(...links.map(({ owner }) => owner.wal.lastForcedIndex));
   // A member's current database has every replaced entry that it has applied.
   const isCurrent = witness?.member?.wal === first.owner && witness.damage === undefined;

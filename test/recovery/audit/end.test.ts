@@ -5,6 +5,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -25,6 +26,20 @@ async function started(t: TestContext): Promise<SimulatedMember> {
   const member = await SimulatedMember.start(t);
   member.apply(...puts(3), put('key', 'first value'));
   return member;
+}
+
+/** Returns members of a cluster of three, after the same writes. */
+async function threeMembers(t: TestContext): Promise<SimulatedMember[]> {
+  const ids = [MEMBER.id, 7n, 8n];
+  const members = await Promise.all(ids.map((id) => SimulatedMember.open(t, id)));
+  for (const member of members) {
+    for (const id of ids) {
+      const context = encodeMember({ ...MEMBER, id, peerUrls: [`http://m${id}:2380`] });
+      member.applier.apply(member.append(confChange.encode({ nodeId: id, context }), ENTRY_TYPE.confChange));
+    }
+    member.apply({ clusterVersionSet: { ver: '3.6.0' } }, ...puts(3));
+  }
+  return members;
 }
 
 function changeFile(path: string, change: (bytes: Buffer) => Buffer): void {
@@ -106,19 +121,43 @@ test('accepts a database from the leader whose free pages hold later records', a
 });
 
 test('does not count the WAL of a member that was a candidate in a later term', async (t) => {
-  const members = [await SimulatedMember.open(t, MEMBER.id), await SimulatedMember.open(t, 7n)];
-  for (const member of members) {
-    for (const id of [MEMBER.id, 7n, 8n]) {
-      const context = encodeMember({ ...MEMBER, id, peerUrls: [`http://m${id}:2380`] });
-      member.applier.apply(member.append(confChange.encode({ nodeId: id, context }), ENTRY_TYPE.confChange));
-    }
-    member.apply({ clusterVersionSet: { ver: '3.6.0' } }, ...puts(3));
-  }
+  const members = (await threeMembers(t)).slice(0, 2);
   const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
   const verdict = async (): Promise<string> => (await recover(dataDirs, {}, plainContext())).verdict;
   assert.equal(await verdict(), 'COMPLETE');
   appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: members[0]!.lastIndex }));
   assert.equal(await verdict(), 'CONSISTENT');
+});
+
+test('reports a commit index behind damage, whose entries have replaced the readable tail', async (t) => {
+  const members = await threeMembers(t);
+  const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
+  const index = members[0]!.lastIndex + 1;
+  const entry = {
+    index,
+    type: ENTRY_TYPE.normal,
+    data: internalRaftRequest.encode(put('tail', 'x'.repeat(100))),
+  };
+  appendTo(dataDirs[0]!, (writer) => writer.entry({ ...entry, term: 2 }));
+  const { file, offset: start } = endOf(walPath(dataDirs[0]!));
+  appendTo(dataDirs[0]!, (writer) => writer.entry({ ...entry, term: 3 }));
+  const end = endOf(walPath(dataDirs[0]!)).offset;
+  appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: index }));
+  changeFile(file, (bytes) => bytes.fill(0, start, end));
+  const { losses } = await recover(dataDirs, {}, plainContext());
+  assert.match(losses.map(({ message }) => message).join(), /is committed, but that entry may be unreadable/);
+});
+
+test('accepts a result with a CORRUPT alarm on which two members agree, and warns', async (t) => {
+  const members = (await threeMembers(t)).slice(0, 2);
+  const alarm = { action: ALARM_ACTION.activate, memberId: 8n, alarm: ALARM_TYPE.corrupt };
+  // Files with the same commit count as copies.
+  await members[1]!.commit();
+  for (const member of members) member.apply({ alarm });
+  const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
+  const { verdict, warnings } = await recover(dataDirs, {}, plainContext());
+  assert.equal(verdict, 'COMPLETE');
+  assert.match(warnings.join(), /alarm CORRUPT is active in the result/);
 });
 
 test('does not count a learner whose row has lost that flag', async (t) => {
