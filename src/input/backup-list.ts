@@ -249,9 +249,8 @@ function gardenerBackups(folder: string, parts: readonly FolderEntry[]): ListedB
 function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
   const latestMs = Date.now() + CLOCK_SKEW_MS;
   // A copy or an upload gives the files new times in any order, so the names decide if they can.
-  const named = new Map(backups.map((backup) => [backup, Number(timeInName(backup.path))]));
-  const latestName = Number(timeInName(new Date(latestMs + ZONE_OFFSET_MS_MAX).toISOString()));
-  const isNamed = [...named.values()].every((time) => time <= latestName);
+  const named = new Map(backups.map((backup) => [backup, timeInName(backup.path)]));
+  const isNamed = [...named.values()].every((time) => time <= latestMs + ZONE_OFFSET_MS_MAX);
   const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number => modifiedMs;
   const isPostdated = (backup: ListedBackup): boolean => !isNamed && timeOf(backup) > latestMs;
   const compare = (a: ListedBackup, b: ListedBackup): number =>

@@ -23,7 +23,8 @@ export interface BackupLayout {
 }
 
 const GARDENER_NAME = /^(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
-const DATE_AND_TIME = /20\d\d-?\d\d-?\d\d[T_-]\d\d[:_-]?\d\d[:_-]?\d\d/g;
+const DATE_AND_TIME =
+  /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:([+-]\d\d)[:-](\d\d)(?!\d))?/g;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -37,14 +38,14 @@ const LAYOUTS: readonly BackupLayout[] = [
   },
   {
     writer: 'RKE1',
-    backup: /Z_etcd\.zip$/,
+    backup: /\d{4}-\d\d-\d\dT[^/]+\.zip$/,
     companion: /\.rkestate$/,
     entry: /^backup\/[^/.]+(?:\.[^/]*_etcd)?$/,
   },
   { writer: 'k0s', backup: /\/k0s_backup_[^/]+\.tar\.gz$/, entry: /^etcd-snapshot\.db$/ },
   {
     writer: 'OpenShift',
-    backup: /\/snapshot_\d{4}-\d\d-\d\d_\d{6}\.db$/,
+    backup: /\/snapshot_\d{4}-\d\d-\d\d_\d{6}(?:__POSSIBLY_DIRTY__)?\.db$/,
     companion: /^static_kuberesources_.+\.tar\.gz$/,
   },
   {
@@ -75,8 +76,8 @@ const LAYOUTS: readonly BackupLayout[] = [
     backup: /\/Full-\d+-\d+-\d+[^/]*$/,
     folder: { matches: (name, names) => name === 'v1' || names.some((one) => GARDENER_NAME.test(one)) },
   },
-  { writer: 'Talos', backup: /Z\.snap(?:\.zst)?(?:\.age)?$/ },
-  { writer: 'etcdkit', backup: /-r\d+-[0-9a-f]{8}\.db\.gz(?:\.age)?$/ },
+  { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
+  { writer: 'etcdkit', backup: /-r\d+-[0-9a-f]{8}\.db(?:\.gz)?(?:\.age)?$/ },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;
@@ -99,12 +100,14 @@ export function isNamedAsBackup(path: string): boolean {
   return LAYOUTS.some(({ backup }) => backup?.test(resolve(path)));
 }
 
-/** Returns the time in the name of a backup or of its folder, as digits that sort. Its zone is unknown. */
-export function timeInName(path: string): string | undefined {
+/** Returns the time in the name of a backup or of its folder, in milliseconds since 1970, or NaN. The default zone is UTC. */
+export function timeInName(path: string): number {
   const name = path.split('/').slice(-2).join('/');
   const seconds = /-(\d{10})(?:\.[^/]*)?$/.exec(name)?.[1];
-  const text = seconds === undefined ? name : new Date(Number(seconds) * 1000).toISOString();
-  return Array.from(text.matchAll(DATE_AND_TIME)).at(-1)?.[0].replaceAll(/\D/g, '');
+  if (seconds !== undefined) return Number(seconds) * 1000;
+  const [, year, month, day, hour, minute, second, zoneHours = '+00', zoneMinutes = '00'] =
+    Array.from(name.matchAll(DATE_AND_TIME)).at(-1) ?? [];
+  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}${zoneHours}:${zoneMinutes}`);
 }
 
 /** Returns the layout of which a folder is a subfolder, if there is one. */

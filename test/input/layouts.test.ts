@@ -103,6 +103,12 @@ for (const writer of Object.keys(LAYOUTS).filter((one) => one !== 'plain'))
     assert.equal((await verifyAll([folder], { newest: 1 })).backups[0]!.path, path);
   });
 
+test('orders names of different time zones', async (t) => {
+  const names = ['2026-03-02T10:00:00+02:00.db', 'c_2026-03-02T10-30-00+02-00', '2026-03-02T09:00:00Z.db'];
+  const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, BACKUP])));
+  assert.equal(basename((await verifyAll([folder], { newest: 1 })).backups[0]!.path), names[2]);
+});
+
 for (const name of ['young', 'old']) {
   test(`reads the v3 backup in Kubespray's folder ${name}, and never its v2 backup`, async () => {
     const folder = unpacked('wrappers/kubespray.tar.gz', name);
@@ -113,6 +119,8 @@ for (const name of ['young', 'old']) {
       assert.deepEqual([verdict, revision], ['CONSISTENT', 31]);
     }
     await assert.rejects(recover([join(folder, 'member')], {}, context), /is a v2 backup/);
+    const fromWal = await recover([join(folder, 'member', 'wal')], {}, context).catch(() => undefined);
+    assert.equal(fromWal?.verdict ?? 'PARTIAL', 'PARTIAL');
     assert.equal((await verifyAll([join(folder, 'member')])).counts.unchecked, 1);
   });
 }
