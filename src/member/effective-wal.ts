@@ -8,7 +8,7 @@ import { closing } from '../bytes/closing.ts';
 import { prefixOf } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
-import { entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
+import { confChange, entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
 import { requestOf } from '../format/proto/request.ts';
 import type { WalSnapshot } from '../format/proto/walpb.ts';
 import { quickEntry } from '../format/wal/entry.ts';
@@ -308,6 +308,7 @@ export class EffectiveWal {
     this.#pendingSnapshot = undefined;
     if (type === ENTRY_TYPE.normal) this.hasNormalEntry = true;
 
+    const isDetached = this.isEndDamaged && this.#mayFollowLostEntries({ index, term, type, data, at });
     const { lastIndex } = this;
     if (index <= lastIndex && this.#runs.length > 0) {
       // This entry overwrites older ones. A new leader would start with an empty entry, so a membership change here
@@ -315,7 +316,10 @@ export class EffectiveWal {
       if (type === ENTRY_TYPE.confChange) this.lastForcedIndex = lastIndex;
       this.#conflict = { term, lastIndex };
       this.#truncate(index);
-    } else if (index > lastIndex + 1) this.#endSpan();
+    }
+    // A forced change keeps the term, so nothing could show later that the entries before it were replaced.
+    if (isDetached && this.termAt(index - 1) === term) this.#truncate(this.#runsCommit + 1);
+    if (isDetached || index > lastIndex + 1) this.#endSpan();
 
     const end = at.offset + data.length + FRAME_OVERHEAD_MAX;
     // A run must not include damaged bytes, because it is read again without checks.
@@ -326,6 +330,16 @@ export class EffectiveWal {
       run.end = end;
     } else
       this.#runs.push({ file: at.file, start: at.offset, end, firstIndex: index, lastIndex: index, term });
+  }
+
+  /** Returns whether the lost records before an entry can have replaced the uncommitted entries before those records. */
+  #mayFollowLostEntries({ index, term, type, data, at }: WalEntry): boolean {
+    const previousTerm = this.termAt(index - 1);
+    if (previousTerm === undefined || index - 1 <= this.#runsCommit) return false;
+    // Only `--force-new-cluster` replaces entries within a term. Its changes have no id.
+    if (term === previousTerm) return type === ENTRY_TYPE.confChange && confChange.decode(data, at).id === 0n;
+    const isFirstOfNextTerm = term === previousTerm + 1 && data.length === 0;
+    return !isFirstOfNextTerm;
   }
 
   #truncate(index: number): void {

@@ -8,7 +8,7 @@ import { kindOfPath } from '../../format/datadir.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { snapIndexOf } from '../../input/member-files.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
-import type { EffectiveWal, EntrySpan, WalEntry } from '../../member/effective-wal.ts';
+import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import { replayWal } from '../../member/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
 import { scanLastPosition } from '../../state/last-position.ts';
@@ -43,7 +43,9 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   for (const one of wals) endLosses.set(one, await findEndLoss(one, audit, isProven));
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
-  const ends = intact.filter(({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index);
+  const ends = withoutOldCopies(intact, wals, result.schema).filter(
+    ({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index,
+  );
   // A restore replaces the state without any write, and only the database shows by what.
   for (const one of isProven ? wals : []) {
     const isShown = witnesses.databases.some(
@@ -128,6 +130,22 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   else if (!isMajority(preallocated, withPromotedLearners(result.schema)))
     limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
   else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
+}
+
+/** Drops the WALs that have not reached the term of the last leader, if they are a majority. A majority has elected that leader. */
+function withoutOldCopies(
+  intact: readonly WalWitness[],
+  all: readonly WalWitness[],
+  schema: SchemaState,
+): readonly WalWitness[] {
+  const leaderTerm = Math.max(
+    0,
+    ...all.flatMap(({ wal }) => wal.spans().map((span) => span.termAt(span.lastIndex)!)),
+  );
+  const isBehind = ({ wal }: WalWitness): boolean => (wal.reader.state?.term ?? 0) < leaderTerm;
+  const currentIds = all.flatMap((one) => (isBehind(one) ? [] : [one.wal.reader.metadata?.nodeId]));
+  const behind = intact.filter(({ wal }) => !currentIds.includes(wal.reader.metadata?.nodeId));
+  return isMajority(behind, schema) ? intact.filter((one) => !behind.includes(one)) : intact;
 }
 
 /** Records that the databases beside a WAL may be of another history, so that their other keys are named. */
@@ -378,14 +396,18 @@ function findGap(wals: readonly WalWitness[], audit: AuditCase): string | undefi
   );
   if (last > reach) return `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`;
   // A hard state behind damage can commit entries that have replaced the readable ones.
-  const spans = wals.flatMap(({ wal }) => wal.spans());
-  const isHeld = ({ commit, reader }: EffectiveWal): boolean =>
-    spans.some((span) => span.commit >= commit || span.termAt(commit) === reader.state!.term);
-  const ahead = wals.find(({ wal }) => wal.commit > audit.result.index && !isHeld(wal));
-  return (
-    ahead &&
-    `${ahead.name} shows that entry ${ahead.wal.commit} is committed, but that entry may be unreadable`
-  );
+  const committed = lastCommittedWithoutGap(wals, audit.result.index);
+  const ahead = wals.find(({ wal }) => wal.commit > committed);
+  return ahead && `${ahead.name} has committed entry ${committed + 1}, but that entry may be unreadable`;
+}
+
+/** Like {@link lastWithoutGap}, for the entries that a hard state certainly refers to. */
+function lastCommittedWithoutGap(wals: readonly WalWitness[], index: number): number {
+  const states = wals.flatMap(({ wal }) => wal.reader.state ?? []);
+  const commitOf = (span: EntrySpan): number =>
+    Math.max(span.commit, ...states.map(({ term, commit }) => (span.termAt(commit) === term ? commit : 0)));
+  const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
+  return spans.reduce((at, span) => (span.firstIndex <= at + 1 ? Math.max(at, commitOf(span)) : at), index);
 }
 
 /** Returns the highest index in the name of a raft snapshot, or 0. All entries up to it are committed. */

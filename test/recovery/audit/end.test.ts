@@ -145,7 +145,26 @@ test('reports a commit index behind damage, whose entries have replaced the read
   appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: index }));
   changeFile(file, (bytes) => bytes.fill(0, start, end));
   const { losses } = await recover(dataDirs, {}, plainContext());
-  assert.match(losses.map(({ message }) => message).join(), /is committed, but that entry may be unreadable/);
+  assert.match(
+    losses.map(({ message }) => message).join(),
+    /has committed entry \d+, but that entry may be unreadable/,
+  );
+});
+
+test('does not drop the entry of a later leader because old copies lack it', async (t) => {
+  const members = await threeMembers(t);
+  const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
+  const { lastIndex } = members[0]!;
+  appendTo(dataDirs[0]!, (writer) => {
+    writer.state({ term: 3, vote: MEMBER.id, commit: lastIndex });
+    writer.entry({
+      term: 3,
+      index: lastIndex + 1,
+      type: ENTRY_TYPE.normal,
+      data: internalRaftRequest.encode(put('a')),
+    });
+  });
+  assert.equal((await recover(dataDirs, {}, plainContext())).verdict, 'PARTIAL');
 });
 
 test('accepts a result with a CORRUPT alarm on which two members agree, and warns', async (t) => {
