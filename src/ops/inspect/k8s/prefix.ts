@@ -8,18 +8,25 @@ import { eachRecord } from '../../../store/mvcc/records.ts';
 /** Number of objects after which one prefix has won. */
 const VOTES_ENOUGH = 1000;
 
-/** Returns the prefix under which most built-in objects lie. Any key counts for the default, which also wins a tie. */
+/**
+ * Returns the prefix under which most built-in objects live, or else under which the first one has lived. Any key counts for
+ * the default, which also wins a tie.
+ */
 export async function findRegistryPrefix(rows: BackendView, pacer: Pacer): Promise<string> {
-  const votes = new Map([[REGISTRY_PREFIX, 0]]);
-  await eachRecord(rows, { pacer, report() {} }, ({ isEmpty, keyStart, keyEnd }, { value }) => {
+  const liveKeys = new Map<string, Set<string>>();
+  await eachRecord(rows, { pacer, report() {} }, ({ isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
     const key = isEmpty ? '' : latin1(value.subarray(keyStart, keyEnd));
     const prefix = key.startsWith(`${REGISTRY_PREFIX}/`) ? REGISTRY_PREFIX : prefixOfObject(key);
     if (prefix === undefined) return true;
-    const count = (votes.get(prefix) ?? 0) + 1;
-    votes.set(prefix, count);
-    return count < VOTES_ENOUGH && votes.size < VOTES_ENOUGH;
+    const keys = liveKeys.get(prefix) ?? new Set();
+    liveKeys.set(prefix, keys);
+    if (isTombstone) keys.delete(key);
+    else keys.add(key);
+    return keys.size < VOTES_ENOUGH && liveKeys.size < VOTES_ENOUGH;
   });
-  return [...votes].sort((a, b) => b[1] - a[1])[0]![0];
+  const votesOf = (prefix: string): number =>
+    liveKeys.get(prefix)!.size + (prefix === REGISTRY_PREFIX ? 0.5 : 0);
+  return [...liveKeys.keys()].sort((a, b) => votesOf(b) - votesOf(a))[0] ?? REGISTRY_PREFIX;
 }
 
 /** Returns the shortest prefix below which the key names a built-in object. */

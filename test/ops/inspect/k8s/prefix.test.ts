@@ -4,7 +4,7 @@ import { MemorySource } from '../../../../src/bytes/disk/source.ts';
 import { Pacer } from '../../../../src/bytes/work/pacer.ts';
 import { findRegistryPrefix } from '../../../../src/ops/inspect/k8s/prefix.ts';
 import { BoltView } from '../../../../src/store/backend/bolt-view.ts';
-import { buildDatabase, put } from '../../../store/database-builder.ts';
+import { buildDatabase, deletion, put } from '../../../store/database-builder.ts';
 
 const CASES: ReadonlyArray<readonly [prefix: string, ...keys: string[]]> = [
   ['/kubernetes.io', '/openshift.io/routes/a/b', '/kubernetes.io/pods/a/b'],
@@ -20,3 +20,13 @@ for (const [prefix, ...keys] of CASES) {
     assert.equal(await findRegistryPrefix(new BoltView(source), new Pacer()), prefix);
   });
 }
+
+test('counts no deleted objects', async () => {
+  const records = [
+    put(2, '/registry/pods/a/b'),
+    put(3, '/other/pods/a/b'),
+    deletion(4, '/registry/pods/a/b'),
+  ];
+  const view = new BoltView(new MemorySource(buildDatabase({ records })));
+  assert.equal(await findRegistryPrefix(view, new Pacer()), '/other');
+});
