@@ -32,6 +32,8 @@ export interface ListOptions {
   exclude?: readonly string[] | undefined;
   /** Number of backups to keep from each folder, by the times in their names or else of their files. Defaults to all. */
   newest?: number | undefined;
+  /** The point that the caller will stop at. For a time, the full backups of gardener are one backup even without deltas. */
+  until?: object | undefined;
 }
 
 export interface ListedBackup extends Pick<FolderEntry, 'sizeBytes' | 'modifiedMs'> {
@@ -96,7 +98,7 @@ export async function listInputs(
     const kinds = new Set(siblings.map((one) => parseGardenerName(basename(one))!.isFull));
     if (!siblings.includes(path) || kinds.size < 2) lists.push(await listBackups(path, options, context));
     else if (path === siblings[0]) {
-      const backups = gardenerBackups(dirname(path), siblings.map(localEntryOf));
+      const backups = gardenerBackups(dirname(path), siblings.map(localEntryOf), options);
       lists.push({ path: dirname(path), isFolder: true, backups, skipped: [] });
     }
   }
@@ -129,7 +131,7 @@ export async function listBackups(path: string, options: ListOptions, context: C
     }
     const isExcluded = await loadMatcher(options.exclude);
     const list: BackupList = { path, isFolder: true, backups: [], skipped: [] };
-    await addFolder(list, folder, [], { isExcluded, context });
+    await addFolder(list, folder, [], { isExcluded, options, context });
     return withNewest(list, options.newest ?? Infinity);
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
@@ -146,6 +148,7 @@ async function loadMatcher(globs: readonly string[] = []): Promise<Walk['isExclu
 
 interface Walk {
   isExcluded: (path: string) => boolean;
+  options: ListOptions;
   context: Context;
 }
 
@@ -197,7 +200,7 @@ async function addFolder(
     }
   }
   if (isGardenerFolder(parents.at(-1) ?? '')) return parts;
-  list.backups.push(...gardenerBackups(folder.path, parts));
+  list.backups.push(...gardenerBackups(folder.path, parts, walk.options));
   return [];
 }
 
@@ -226,14 +229,19 @@ function newestTimeOf(entries: readonly FolderEntry[]): number | undefined {
 }
 
 /** Returns the older full backups, and then the folder, which stands for the newest one and the deltas. */
-function gardenerBackups(folder: string, parts: readonly FolderEntry[]): ListedBackup[] {
+function gardenerBackups(
+  folder: string,
+  parts: readonly FolderEntry[],
+  { until = {} }: ListOptions,
+): ListedBackup[] {
   const { fulls, deltas, unfinished } = gardenerFilesOf(folder, parts);
   const single = ({ path, sizeBytes, modifiedMs }: ListedBackup): ListedBackup => ({
     path,
     sizeBytes,
     modifiedMs,
   });
-  if (deltas.length + unfinished.length === 0) return fulls.map(single);
+  const isChosenByTime = 'timeMs' in until && fulls.length > 0;
+  if (deltas.length + unfinished.length === 0 && !isChosenByTime) return fulls.map(single);
   const files = [...fulls.slice(-1), ...deltas].sort((a, b) => a.timeMs - b.timeMs);
   const sizeBytes = files.reduce((sum, file) => sum + (file.sizeBytes ?? 0), 0);
   return [

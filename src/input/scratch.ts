@@ -78,7 +78,13 @@ export class Scratch implements Disposable {
       const folder =
         archive && isDirectory(this.path) ? await readFolder(this.path, this.context) : origin.folder;
       const parts = folder && (origin.parts ?? gardenerPartsOf(folder));
-      if (parts) await this.#merge({ ...options, folder: folder.path, parts });
+      if (parts)
+        await this.#merge({
+          ...options,
+          folder: folder.path,
+          parts,
+          checksAllFulls: archive && options.checksAllDeltas,
+        });
       else if (folder && isS3Url(folder.path)) await this.#download(folder);
       await this.#copyLevel();
     } catch (error) {
@@ -116,7 +122,9 @@ export class Scratch implements Disposable {
     }
   }
 
-  async #merge(options: PrepareOptions & Pick<MergeJob, 'folder' | 'parts'>): Promise<void> {
+  async #merge(
+    options: PrepareOptions & Pick<MergeJob, 'folder' | 'parts' | 'checksAllFulls'>,
+  ): Promise<void> {
     const { mergeGardener } = await import('./gardener/merge.ts');
     const open = async (path: string): Promise<PlainFile> => {
       const part = new Scratch(path, this.context);

@@ -41,7 +41,7 @@ import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
-export interface RecoverOptions extends RecoveryOptions, ListOptions {
+export interface RecoverOptions extends RecoveryOptions, Omit<ListOptions, 'until'> {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
   output?: string | undefined;
   /** Path of a new file that lists every loss and every affected key, one JSON object per line. */

@@ -59,6 +59,8 @@ export interface PlainFile {
 export interface MergeJob extends MergeOptions {
   folder: string;
   parts: readonly FolderEntry[];
+  /** Also checks the older full backups. A listing of a folder has them as backups of their own, but an archive does not. */
+  checksAllFulls?: boolean | undefined;
   /** Path of the backup to create. */
   output: string;
   /** Unpacks a full backup. The file must exist for as long as the result is used. */
@@ -95,7 +97,7 @@ export async function mergeGardener(job: MergeJob, context: Context): Promise<Me
       continue;
     }
     if (base) bases.push(base);
-    if (base && !base.damage) break;
+    if (base && !base.damage && !job.checksAllFulls) break;
   }
   const base = bases.find(({ damage }) => !damage) ?? bases[0];
   const merged =

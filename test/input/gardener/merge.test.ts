@@ -151,6 +151,7 @@ const ROWS: readonly Row[] = [
     'CONSISTENT 5',
     at(5),
   ],
+  ['a time at a full backup without deltas', [full(3), later(full(3))], 'good', 'CONSISTENT 3', at(4)],
   ['a missing first delta', [full(5), delta(10, 12)], 'damage', 'PARTIAL 5'],
   ['a cut last delta', [full(5), delta(6, 7), cut(delta(8, 9))], 'damage', 'PARTIAL 7'],
   ['a cut delta that another one covers', [full(5), cut(delta(6, 7)), delta(6, 9)], 'damage', 'CONSISTENT 9'],
@@ -402,6 +403,11 @@ test('takes the deltas for the newest backup, even if an older full backup was c
   const folder = folderOf(t, full(3), full(5), delta(6, 9));
   utimesSync(join(folder, gardenerName('Incr', 6, 9)), 1, 1);
   assert.equal((await recover([folder], { newest: 1 }, context)).revision, 9);
+});
+
+test('verifies the older full backups in an archive', async (t) => {
+  const archive = tarOf({ ...cut(full(3)), ...full(5), ...delta(6, 7) });
+  assert.equal((await verifyAll([join(folderOf(t, { 'a.tar': archive }), 'a.tar')])).outcome, 'damage');
 });
 
 test('refuses to combine deltas with another input, which the audit could not compare with them', async (t) => {
