@@ -146,7 +146,7 @@ export const GATE = [
   ),
   ...within(
     'fuzz',
-    'gardener known-damage level-damage log-damage log-reading pages-damage recover report-secrets services simulation faulty-planner',
+    'gardener replaced-tail known-damage level-damage log-damage log-reading pages-damage recover report-secrets services simulation faulty-planner',
   ),
   ...within('crash', 'backend-faults backend-power faults level-rebuild log-faults log-power power'),
   ...within('crash', 'cases guarantees'),
