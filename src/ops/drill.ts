@@ -20,6 +20,7 @@ import {
   postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
+import { isNamedAsBackup } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
@@ -86,9 +87,10 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const restoring = { ...options, parts, target, initialCluster, bump: 0, disablesAuth: true };
   const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context)).catch(
     (error: unknown) => {
-      // As for `verify`, an empty backup is damage. `restore` follows etcdutl.
-      const isEmpty = error instanceof ToolError && error.code === 'kind.empty';
-      throw isEmpty ? new CorruptError(error.code, error.message, error) : error;
+      if (!(error instanceof ToolError)) throw error;
+      // As for `verify`, an empty or cut backup is damage. `restore` follows etcdutl.
+      const isCut = error.code === 'backup.digest-missing' && isNamedAsBackup(path);
+      throw isCut || error.code === 'kind.empty' ? new CorruptError(error.code, error.message, error) : error;
     },
   );
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));

@@ -192,6 +192,26 @@ test('removes an object that the server has changed, and prunes nothing', async 
   assert.deepEqual([...stub.objects.keys()], [basename(path)]);
 });
 
+test('names an object that it cannot remove, and removes none that it has not created', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  stub.intercept = ({ method }, response) => method === 'PUT' && sendError(response, 403, 'AccessDenied');
+  await assert.rejects(run(source, 's3://bucket/'), { code: 'io.permission' });
+  assert.ok(stub.requests.every(({ method }) => method !== 'DELETE'));
+  stub.intercept = ({ method, key }, response) => {
+    stub.objects.get(key)?.fill(0, 100, 110);
+    return method === 'DELETE' && sendError(response, 403, 'AccessDenied');
+  };
+  await assert.rejects(run(source, 's3://bucket/'), { message: /may be left behind/ });
+});
+
+test('stores nothing if the server lists another prefix', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set('a/b/backup', Buffer.alloc(1));
+  stub.intercept = ({ query }) => Boolean(query.set('prefix', 'a/b/'));
+  await assert.rejects(run(await startBackupSource(t), 's3://bucket/a//b'), { message: /another prefix/ });
+});
+
 test('removes the leftovers of its own killed jobs after a day', async (t) => {
   const source = await startBackupSource(t);
   const stub = await S3Stub.start(t);

@@ -99,5 +99,7 @@ test('rejects a missing program, a damaged backup and an existing directory', as
     message: /cannot be run \(ENOENT\)/,
   });
   await assert.rejects(drill(path, {}, context), { code: 'backup.digest' });
+  const cut = writeFiles(scratch(t), { 'etcd-snapshot-a-1772442000': readFileSync(BACKUP).subarray(0, -32) });
+  await assert.rejects(drill(cut, {}, context), { name: 'CorruptError' });
   await assert.rejects(drill(BACKUP, { output: scratch(t) }, context), { code: 'restore.target-exists' });
 });

@@ -23,6 +23,14 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
     do {
       const command = new sdk.ListObjectsV2Command({ Bucket, Prefix, Delimiter: '/', ContinuationToken });
       const page = await client.send(command, options);
+      const keys = [
+        ...(page.CommonPrefixes ?? []).map((one) => one.Prefix),
+        ...(page.Contents ?? []).map((one) => one.Key),
+      ];
+      if (keys.some((key) => !key?.startsWith(Prefix)))
+        throw new ToolError('s3.failed', `cannot list ${url}: the server has listed another prefix`, {
+          hint: 'remove any // or /./ from the URL',
+        });
       for (const { Prefix: key = '' } of page.CommonPrefixes ?? [])
         entries.push({ name: key.slice(Prefix.length).replace(/(?<=.)\/$/, ''), isDirectory: true });
       for (const { Key: key = '', Size: sizeBytes, LastModified: time } of page.Contents ?? [])

@@ -80,8 +80,20 @@ function inDirectory(directory: string, { disk, signal }: Context): BackupDestin
 }
 
 async function inS3(prefix: string, context: Context): Promise<BackupDestination> {
-  const { readObject } = await import('../../input/s3/read.ts');
+  const { readObject, statObject } = await import('../../input/s3/read.ts');
   const { abortUpload, listUploads, removeObject, writeObject } = await import('../../input/s3/write.ts');
+  /** Returns whether the object is gone. Asked to remove a missing one, rclone can remove an object at its prefix. */
+  async function discard(url: string): Promise<boolean> {
+    const { signal: _, ...uninterrupted } = context;
+    const mayExist = await statObject(url, uninterrupted).then(Boolean, () => true);
+    return (
+      !mayExist ||
+      (await removeObject(url, context).then(
+        () => true,
+        () => false,
+      ))
+    );
+  }
   return {
     async store(name, content, check) {
       const url = childOf(prefix, name);
@@ -90,10 +102,9 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
         await check(readObject(url, context));
       } catch (error) {
         // The name is this job's own. A failed request can still have created the object.
-        await removeObject(url, context).catch(() =>
-          context.notice?.(`cannot remove ${url}: if it exists, it is unchecked, so delete it`),
-        );
-        throw error;
+        if ((await discard(url)) || !(error instanceof ToolError)) throw error;
+        const message = `${error.message}; ${url} may be left behind unchecked, because it cannot be removed`;
+        throw new ToolError(error.code, message, { hint: 'delete that object if it exists', cause: error });
       }
     },
     remove: (name) => removeObject(childOf(prefix, name), context),
