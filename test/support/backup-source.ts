@@ -1,7 +1,7 @@
 /** A member from which `backup` can take backups. A test sets its state. */
 import type { TestContext } from 'node:test';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';
-import { alarmResponse, statusResponse } from '../../src/format/proto/maintenance-service.ts';
+import { alarmResponse, hashKvResponse, statusResponse } from '../../src/format/proto/maintenance-service.ts';
 import { ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { sendBackup, startSnapshotServer } from './snapshot-server.ts';
@@ -9,6 +9,9 @@ import { sendBackup, startSnapshotServer } from './snapshot-server.ts';
 export interface BackupSource {
   endpoint: string;
   clusterId: bigint;
+  memberId: bigint;
+  /** Its answer to HashKV. */
+  hash: number;
   leader: bigint;
   revision: number;
   /** Whether its last record contradicts itself. */
@@ -25,6 +28,8 @@ export async function startBackupSource(
 ): Promise<BackupSource> {
   const source = {
     clusterId: 7n,
+    memberId: 1n,
+    hash: 1,
     leader: 1n,
     revision: 5,
     isDamaged: false,
@@ -32,7 +37,11 @@ export async function startBackupSource(
     beforeSending: async () => {},
     ...over,
   };
-  const header = (): object => ({ clusterId: source.clusterId, memberId: 1n, revision: source.revision });
+  const header = (): object => ({
+    clusterId: source.clusterId,
+    memberId: source.memberId,
+    revision: source.revision,
+  });
   const { server, endpoint } = await startSnapshotServer(
     async (stream) => {
       const { revision, isDamaged } = source;
@@ -51,6 +60,7 @@ export async function startBackupSource(
         }),
       '/etcdserverpb.Maintenance/Alarm': () =>
         alarmResponse.encode({ alarms: [{ memberId: 1n, alarm: ALARM_TYPE.corrupt }] }),
+      '/etcdserverpb.Maintenance/HashKV': () => hashKvResponse.encode({ hash: source.hash }),
       '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
     },
   );

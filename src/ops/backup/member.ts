@@ -6,6 +6,8 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
+/** Of two members that differ, neither is known to be right. */
+const MAJORITY_MEMBERS_MIN = 3;
 
 export interface HealthyMember {
   endpoint: string;
@@ -92,5 +94,35 @@ export async function chooseMembers(
     errors.push(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
-  return { members, errors };
+  const dissenters = await findDissenters(server, members, signal);
+  for (const { endpoint } of dissenters)
+    errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
+  return { members: members.filter((one) => !dissenters.includes(one)), errors };
+}
+
+/** Returns the members whose hash differs from that of a majority. Only hashes with the same compaction are comparable. */
+async function findDissenters(
+  server: EndpointOptions,
+  members: readonly HealthyMember[],
+  signal: AbortSignal | undefined,
+): Promise<HealthyMember[]> {
+  const memberCount = new Set(members.map(({ memberId }) => memberId)).size;
+  if (memberCount < MAJORITY_MEMBERS_MIN) return [];
+  const revision = Math.min(...members.map((one) => one.revision));
+  const answers = await Promise.all(
+    members.map(({ endpoint }) =>
+      withClient({ ...server, endpoint, fallbacks: [] }, signal, (client) =>
+        client.call('HashKV', { revision: BigInt(revision) }),
+      ).catch(failureOfMember),
+    ),
+  );
+  const hashes = answers.flatMap((answer, i) =>
+    answer instanceof ToolError ? [] : { ...answer, member: members[i]! },
+  );
+  const agreeing = (own: (typeof hashes)[number]): Set<bigint> =>
+    new Set(hashes.filter((one) => one.hash === own.hash).map(({ member }) => member.memberId));
+  const usual = hashes.find((one) => agreeing(one).size > memberCount / 2);
+  return hashes.flatMap(({ hash, compactRevision, member }) =>
+    compactRevision === usual?.compactRevision && hash !== usual.hash ? member : [],
+  );
 }
