@@ -48,6 +48,12 @@ export async function assertNotCrlf({ path, isUnpacked }: SuspectFile, pacer: Pa
   );
 }
 
+/** Returns whether the first sector is zero. No compression or encryption begins like that. */
+export function beginsWithZeros(path: string): boolean {
+  using source = openFile(path);
+  return readAt(source, 0, Math.min(PAGE_SIZE_MIN, source.size)).every((byte) => byte === 0);
+}
+
 /** Yields the file in chunks that never split a CRLF pair. */
 async function* chunksOf(source: Source, pacer: Pacer): AsyncGenerator<Buffer> {
   for (let at = 0; at < source.size;) {

@@ -30,7 +30,7 @@ import {
   UNREAD_MARKS,
   walkDatabase,
 } from './database.ts';
-import { assertEtcdBuckets, hasDatabaseRemains } from './file-cause.ts';
+import { assertEtcdBuckets, beginsWithZeros, hasDatabaseRemains } from './file-cause.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { checkSchema, alarmNote } from './schema.ts';
@@ -117,9 +117,10 @@ async function verifyUntilUnchanged(
 async function withForeignFormat(
   error: ToolError,
   { database, memberDir }: InputPaths,
-  { signal }: VerifyOptions,
+  { signal, needsDigest }: VerifyOptions,
 ): Promise<ToolError> {
   if (error.code !== 'bolt.meta.none' || error.affects || memberDir !== undefined) return error;
+  if (needsDigest && beginsWithZeros(database)) return error;
   if (await hasDatabaseRemains(database, new Pacer({ signal }))) return error;
   const { code, message, where = {} } = error;
   const named = containerOfName(database)?.what;

@@ -158,6 +158,12 @@ test('does not repeat a presigned URL', async () => {
   });
 });
 
+test('calls a compressed backup with a zeroed start damaged', async (t) => {
+  const [[name, bytes]] = Object.entries(await LAYOUTS['kOps']!(BACKUP, 1)) as [[string, Uint8Array]];
+  const folder = writeFiles(scratch(t), { [name]: Buffer.concat([Buffer.alloc(4096), bytes]) });
+  assert.equal((await verifyAll([folder])).outcome, 'damage');
+});
+
 test('does not take text for zlib', async (t) => {
   const folder = writeFiles(scratch(t), { formula: Buffer.from('x^2 + y^2 = 1\n') });
   assert.equal((await verifyAll([folder])).counts.unchecked, 1);
