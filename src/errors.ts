@@ -147,7 +147,7 @@ export const CODES = {
   'delta.malformed': ['archive', 'a delta of gardener does not match its SHA-256, or does not decode'],
   'delta.gap': ['archive', 'revisions or the full backup are missing from a folder of gardener'],
   'delta.conflict': ['archive', 'a delta of gardener contradicts the full backup or another delta'],
-  'delta.alone': ['call', 'the deltas of gardener cannot be combined with other inputs'],
+  'delta.alone': ['call', 'the deltas of gardener have no raft index, which places an input among others'],
   's3.failed': ['access', 'a request to S3 failed, or a download did not finish'],
   's3.changed': ['access', 'an object was replaced during its download'],
   'drill.failed': ['call', 'the server did not start on the restored data, or served other keys'],

@@ -234,8 +234,6 @@ export class OpenedInput implements Disposable {
   readonly manifest: Manifest | undefined;
   /** Whether the input already ends at the time in `until`, so that the caller must not look for that time. */
   readonly isAtTime: boolean;
-  /** Whether the input is a backup that was built from the deltas of gardener. */
-  readonly isMerged: boolean;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
   readonly walDir: string | undefined;
   /** The bbolt file that is read instead of a LevelDB. */
@@ -258,7 +256,6 @@ export class OpenedInput implements Disposable {
     this.isUnpacked = path !== name;
     this.archivePath = scratch?.archivePath;
     this.manifest = scratch?.manifest;
-    this.isMerged = scratch?.isMerged ?? false;
     this.isAtTime = scratch?.isAtTime ?? false;
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;

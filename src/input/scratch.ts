@@ -46,8 +46,6 @@ export class Scratch implements Disposable {
   manifest: Manifest | undefined;
   /** Whether the deltas of gardener were applied only up to the time in `until`. */
   isAtTime = false;
-  /** Whether `path` was built from deltas. */
-  isMerged = false;
   /** The full backups of gardener that were unpacked. */
   readonly #parts = disposableList<Scratch>();
   readonly #directory: ScratchDirectory;
@@ -138,7 +136,6 @@ export class Scratch implements Disposable {
     this.names.add(output, this.name);
     this.path = path;
     this.damage.push(...findings);
-    this.isMerged = path === output;
     this.isAtTime = options.until !== undefined && 'timeMs' in options.until;
   }
 

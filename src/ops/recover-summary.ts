@@ -124,5 +124,11 @@ export function originOfResult(
     ...(isExact || (isLossy && until === undefined) ? [] : [inexact]),
     ...kinds.map((kind) => LOSS_KINDS[kind]),
   ]);
-  return { command: isEdited(earlier) ? earlier!.command : command, changes: [...changes], isLossy, doubt };
+  return {
+    command: isEdited(earlier) ? earlier!.command : command,
+    changes: [...changes],
+    isLossy,
+    doubt,
+    isPastIndex: earlier?.isPastIndex,
+  };
 }

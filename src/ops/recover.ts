@@ -2,18 +2,12 @@
 import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import {
-  affectedBy,
-  CorruptError,
-  RefusedError,
-  ToolError,
-  UnsupportedError,
-  UsageError,
-} from '../errors.ts';
+import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import {
   type BackupList,
@@ -35,7 +29,7 @@ import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS }
 import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
-import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
+import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
@@ -88,7 +82,6 @@ export async function recover(
     }
   }
   if (inputs.length === 0) throw [...unreadable.values()][0]!;
-  assertMergedIsAlone(inputs, options);
   const unlisted = lists
     .flatMap((list) => list.skipped)
     .filter(({ path, isKnown }) => isKnown || !paths.some((one) => resolve(one) === resolve(path)));
@@ -109,18 +102,15 @@ export async function recover(
   );
 }
 
-/** Deltas have no raft index, so the audit cannot place their result among other inputs or on a WAL. */
-function assertMergedIsAlone(inputs: readonly OpenedInput[], { walDir }: RecoverOptions): void {
-  const merged = inputs.find(({ isMerged }) => isMerged);
-  const other = inputs.find((input) => input !== merged)?.name ?? walDir;
-  if (!merged || other === undefined) return;
-  throw new RefusedError(
-    'delta.alone',
-    `the deltas of gardener in ${merged.name} cannot be combined with ${other}`,
-    {
-      hint: 'recover each on its own, and compare the results with etcdkit diff; pass only a file Full-* with the others; or skip a file with --exclude',
-    },
-  );
+/** Throws `delta.alone` if the audit would have to place a state without a raft index. */
+function assertPlaceable(inputs: RecoveryInputs, { until }: RecoverOptions): void {
+  const databases = [...inputs.databases, ...inputs.derived];
+  for (const { name, origin } of databases) {
+    const other =
+      inputs.wals[0]?.path ?? databases.find((one) => !isDeepStrictEqual(one.origin, origin))?.name;
+    if (other !== undefined) assertHasPosition(origin, { name, use: `a comparison with ${other}` });
+    if (until && 'index' in until) assertHasPosition(origin, { name, use: '--until index:' });
+  }
 }
 
 /** Throws if the input does not exist, or is a directory without a file of etcd. */
@@ -212,6 +202,7 @@ export async function openRecovery(
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
   const recoveryInputs = await RecoveryInputs.read(inputs, pacer);
   try {
+    assertPlaceable(recoveryInputs, options);
     const point = inputs.every(({ isAtTime }) => isAtTime) ? undefined : options.until;
     const { plan, audit } = await planAndAudit(
       recoveryInputs,

@@ -3,7 +3,9 @@ import { showBytes } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { type EffectiveWal, type WalEntry } from '../member/effective-wal.ts';
+import { schemaOfView } from '../member/schema-reader.ts';
 import type { BackendView } from '../store/backend/backend.ts';
+import { assertHasPosition, originOf } from '../store/schema/origin.ts';
 import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
 import { bracketTime, type DatedRevision } from './kube-clock.ts';
@@ -75,6 +77,11 @@ function notFound(message: string, hint: string): ToolError {
 
 async function revisionAtIndex(wanted: number, subject: UntilSubject): Promise<number> {
   const { rows, entries, index, revision, compactRevision, pacer } = subject;
+  const origin = originOf(
+    schemaOfView(rows, 'the input', () => {}),
+    revision,
+  );
+  assertHasPosition(origin, { name: 'the input', use: '--until index:' });
   if (wanted === index) return revision;
   if (index !== undefined && wanted > index)
     throw notFound(

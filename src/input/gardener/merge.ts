@@ -227,6 +227,7 @@ class Merge {
     const inherited = originOf(schema, baseRevision);
     const origin = {
       command: 'delta replay',
+      isPastIndex: true,
       changes: [...losses, ...(inherited?.changes ?? []), applied, ...changes],
       doubt: [inherited?.doubt ?? [], DELTA_DOUBT].flat().join('; '),
       isLossy: losses.length > 0 || inherited?.isLossy,

@@ -315,6 +315,7 @@ async function change(
       command: 'edit',
       changes: [...(earlier?.changes ?? []), ...losses, ...changes],
       isLossy: earlier?.isLossy || losses.length > 0,
+      isPastIndex: earlier?.isPastIndex,
     },
     { ...schema, revision },
   );

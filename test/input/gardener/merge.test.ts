@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { plainContext } from '../../../src/input/context.ts';
+import { compareMembers } from '../../../src/ops/inspect/compare.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
@@ -410,11 +411,15 @@ test('verifies the older full backups in an archive', async (t) => {
   assert.equal((await verifyAll([join(folderOf(t, { 'a.tar': archive }), 'a.tar')])).outcome, 'damage');
 });
 
-test('refuses to combine deltas with another input, which the audit could not compare with them', async (t) => {
-  const other = join(folderOf(t, { 'a.db': sealed(buildDatabase({ records: recordsTo(9) })) }), 'a.db');
-  await assert.rejects(recover([folderOf(t, full(5), delta(6, 9)), other], {}, context), {
-    code: 'delta.alone',
-  });
+test('refuses to use the raft index of a folder with deltas, and of a backup that was made from it', async (t) => {
+  const other = join(folderOf(t, { 'a.db': sealed(buildDatabase({ records: recordsTo(7) })) }), 'a.db');
+  const [folder, output] = [folderOf(t, full(5), delta(6, 9)), join(scratch(t), 'out.db')];
+  const until = { index: (await recover([folder], { output }, context)).base.index! };
+  for (const path of [folder, output]) {
+    await assert.rejects(recover([path, other], {}, context), { code: 'delta.alone' });
+    await assert.rejects(recover([path], { until }, context), { code: 'delta.alone' });
+    await assert.rejects(compareMembers([path, other], context), { code: 'delta.alone' });
+  }
 });
 
 test('reads a delta with any suffix, and names the entries that a restore does not read', async (t) => {
