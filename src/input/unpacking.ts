@@ -29,7 +29,7 @@ import { assertSound } from './damage.ts';
 import { HEAD_SIZE, isDatabase } from './file-type.ts';
 import { childOf } from './folder-entry.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
-import { parseGardenerName } from './layouts.ts';
+import { isNamedAsBackup, parseGardenerName } from './layouts.ts';
 import { checkBundle } from './manifest-check.ts';
 import { type Manifest, MANIFEST_NAME } from './manifest.ts';
 import { PartWriter } from './part-writer.ts';
@@ -138,7 +138,9 @@ async function unpackSelection(
   const unsupported = damage.find(
     ({ code, affects }) => code === 'bundle.entry' && (affects === 'format' || isOnlyChoice),
   );
-  if (writer.count === 0) {
+  // Damage can hide the database, or make another file look like one.
+  const isUndecided = contents.choices.length !== 1 && inner === '';
+  if (writer.count === 0 || (isUndecided && isNamedAsBackup(path))) {
     const relevant = damage.filter(({ code }) => code !== 'bundle.entry');
     assertSound(
       relevant.map((finding) => ({ hint: UNPACK_HINT, ...finding })),
@@ -172,7 +174,8 @@ async function mayHoldDatabase(path: string, options: Omit<ReadPartsOptions, 're
     }
     return false;
   } catch (error) {
-    if (error instanceof UnsupportedError) return basename(path).includes('.db.');
+    if (error instanceof UnsupportedError)
+      return error.code === 'bundle.identity' || basename(path).includes('.db.') || isNamedAsBackup(path);
     if (error instanceof CorruptError) return true;
     throw error;
   }

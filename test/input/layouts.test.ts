@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync, utimesSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { drill } from '../../src/ops/drill.ts';
@@ -9,8 +10,9 @@ import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { plantMember } from '../check/directories.ts';
+import { tarOf } from '../support/archives.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
-import { type Files, IDENTITY, LAYOUTS, verifyAll, writeFiles } from '../support/layouts.ts';
+import { encrypted, type Files, IDENTITY, LAYOUTS, verifyAll, writeFiles } from '../support/layouts.ts';
 import { S3Stub } from '../support/s3-stub.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
@@ -162,6 +164,25 @@ test('calls a compressed backup with a zeroed start damaged', async (t) => {
   const [[name, bytes]] = Object.entries(await LAYOUTS['kOps']!(BACKUP, 1)) as [[string, Uint8Array]];
   const folder = writeFiles(scratch(t), { [name]: Buffer.concat([Buffer.alloc(4096), bytes]) });
   assert.equal((await verifyAll([folder])).outcome, 'damage');
+});
+
+test('calls a cut archive of k0s damaged, although no database is left in it', async (t) => {
+  const archive = tarOf({
+    'pki/ca.crt': Buffer.from('-'),
+    'k0s.yaml': Buffer.from('-'),
+    'etcd-snapshot.db': BACKUP,
+  });
+  const folder = writeFiles(scratch(t), { 'k0s_backup_1.tar.gz': gzipSync(archive.subarray(0, 2100)) });
+  assert.equal((await verifyAll([folder])).outcome, 'damage');
+});
+
+test('does not pass over an encrypted backup in an archive, or a missing SHA-256', async (t) => {
+  const folder = writeFiles(scratch(t), {
+    'two.tar': tarOf({ old: BACKUP, 'new.age': await encrypted(BACKUP) }),
+    'cut.tar': tarOf({ 'Full-0-19-1772442000': BACKUP.subarray(0, -TRAILER_SIZE) }),
+  });
+  await assert.rejects(snapshotStatus(join(folder, 'two.tar'), plainContext()), { code: 'kind.several' });
+  assert.equal((await verifyAll([join(folder, 'cut.tar')])).outcome, 'damage');
 });
 
 test('does not take text for zlib', async (t) => {

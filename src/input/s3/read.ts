@@ -45,8 +45,10 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
         throw new ToolError('s3.failed', `cannot list ${url}: the server sent only a part of the list`);
       ContinuationToken = page.IsTruncated === false ? undefined : next;
     } while (ContinuationToken !== undefined);
+    // A page can repeat the last key of the one before it.
+    const distinct = new Map(entries.map((entry) => [`${entry.isDirectory} ${entry.name}`, entry]));
     // Some programs store a folder as an empty object whose key is the prefix, or ends in `_$folder$`.
-    return entries
+    return [...distinct.values()]
       .filter(({ name }) => name !== '' && !name.endsWith('_$folder$'))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   });

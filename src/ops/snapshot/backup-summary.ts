@@ -3,6 +3,7 @@ import { adviceText } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
+import { alarmName } from '../../format/proto/rpcpb.ts';
 import { CLOCK_SKEW_MS, type ListedBackup, type SkippedFile } from '../../input/backup-list.ts';
 import { statInput } from '../../input/operand.ts';
 
@@ -25,6 +26,8 @@ export interface CheckedBackup {
   identity: string | undefined;
   /** Revision of a good backup. Undefined if the layer `content` was not checked. */
   revision: number | undefined;
+  /** Names of the alarms that stay active after a restore. */
+  alarms?: string[];
   /** Reason why the backup is not good. */
   problem: { code?: ErrorCode; message: string } | undefined;
 }
@@ -76,6 +79,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
+    alarms: [...new Set(report.alarms?.map(({ alarm }) => alarmName(alarm)))],
     problem: state === 'good' ? undefined : problem,
   };
 }

@@ -99,7 +99,7 @@ async function check(
     isQuick,
     walDir,
     databaseCopy,
-    needsDigest: input.isFile && isNamedAsBackup(name),
+    needsDigest: input.isFile && [name, path].some(isNamedAsBackup),
     damage: hasPages ? input.ownDamage : input.damage,
     level,
     signal,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { plainContext } from '../../../src/input/context.ts';
+import { listPrefix } from '../../../src/input/s3/read.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import { tarOf } from '../../support/archives.ts';
@@ -54,6 +55,16 @@ test('does not take the empty answer of a gateway for an empty object', async (t
   const stub = await stubWith(t);
   stub.intercept = (_, response) => Boolean(response.writeHead(200, { 'Content-Length': 0 }).end());
   await assertUnchecked(t, 's3.failed');
+});
+
+test('lists a key once, even if the server repeats it', async (t) => {
+  const stub = await stubWith(t);
+  const item = '<Contents><Key>a</Key><Size>1</Size></Contents>';
+  stub.intercept = (_, response) =>
+    Boolean(
+      response.end(`<ListBucketResult>${item}${item}<IsTruncated>false</IsTruncated></ListBucketResult>`),
+    );
+  assert.equal((await listPrefix('s3://bucket/', context)).length, 1);
 });
 
 test('resumes from a server that ignores ranges', async (t) => {

@@ -17,14 +17,23 @@ export function backupLines({ backups }: BackupSummary): string {
   return backups.map((backup) => `${escapeControls(line(backup))}\n`).join('');
 }
 
-function detailOf({ kind, verdict, modifiedMs, sizeBytes, revision, problem }: CheckedBackup): string {
+function detailOf({
+  kind,
+  verdict,
+  modifiedMs,
+  sizeBytes,
+  revision,
+  alarms = [],
+  problem,
+}: CheckedBackup): string {
   if (problem) return problem.code ? `${problem.code}: ${problem.message}` : problem.message;
   return [
     modifiedMs === undefined ? [] : timeText(modifiedMs),
     sizeBytes === undefined ? [] : humanizeBytes(sizeBytes),
     revision === undefined ? [] : `revision ${revision}`,
     kind === 'database' ? 'no SHA-256' : [],
-    verdict === 'GOOD' ? [] : 'with notes',
+    alarms.map((name) => `alarm ${name}`),
+    verdict === 'GOOD' || alarms.length > 0 ? [] : 'with notes',
   ]
     .flat()
     .join(', ');
