@@ -95,16 +95,17 @@ test('takes the member that the alarm CORRUPT names last', async (t) => {
   assert.equal((await run(corrupt!, scratch(t), { fallbacks: [other!.endpoint] })).endpoint, other!.endpoint);
 });
 
-test('passes over a member whose hash differs from that of the majority', async (t) => {
-  const [first, ...others] = await Promise.all(
-    [{ hash: 2 }, { memberId: 2n }, { memberId: 3n }].map((over) => startBackupSource(t, over)),
-  );
-  const { endpoint, warnings } = await run(first!, scratch(t), {
-    fallbacks: others.map((one) => one.endpoint),
+for (const difference of [{ hash: 2 }, { revision: 4 }, { revision: 6 }])
+  test(`passes over a member that differs from the majority by ${JSON.stringify(difference)}`, async (t) => {
+    const [first, ...others] = await Promise.all(
+      [difference, { memberId: 2n }, { memberId: 3n }].map((over) => startBackupSource(t, over)),
+    );
+    const { endpoint, warnings } = await run(first!, scratch(t), {
+      fallbacks: others.map((one) => one.endpoint),
+    });
+    assert.equal(endpoint, others[0]!.endpoint);
+    assert.match(warnings.join(), /has other data than most members/);
   });
-  assert.equal(endpoint, others[0]!.endpoint);
-  assert.match(warnings.join(), /has other data than most members/);
-});
 
 test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
   const [wiped, old] = [

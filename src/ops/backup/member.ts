@@ -94,35 +94,59 @@ export async function chooseMembers(
     errors.push(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
-  const dissenters = await findDissenters(server, members, signal);
-  for (const { endpoint } of dissenters)
+  if (new Set(members.map(({ memberId }) => memberId)).size < MAJORITY_MEMBERS_MIN)
+    return { members, errors };
+  const ranked = await rankByAgreement(server, members, signal);
+  for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
-  return { members: members.filter((one) => !dissenters.includes(one)), errors };
+  return { members: ranked, errors };
 }
 
-/** Returns the members whose hash differs from that of a majority. Only hashes with the same compaction are comparable. */
-async function findDissenters(
+/** The answers of a member after all have been probed. Each is undefined if its request has failed. */
+interface Sample {
+  member: HealthyMember;
+  /** Revision of a linearizable read, which cannot be below that of any probe. */
+  revision: number | undefined;
+  hashed: { hash: number; compactRevision: bigint } | undefined;
+}
+
+/** Returns `unknown` if a request has failed, or a compaction has come between the hashes. */
+function compareSamples(a: Sample, b: Sample): 'same' | 'different' | 'unknown' {
+  if ((a.revision ?? Infinity) < b.member.revision || (b.revision ?? Infinity) < a.member.revision)
+    return 'different';
+  if (!a.hashed || a.hashed.compactRevision !== b.hashed?.compactRevision) return 'unknown';
+  return a.hashed.hash === b.hashed.hash ? 'same' : 'different';
+}
+
+/** Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. */
+async function rankByAgreement(
   server: EndpointOptions,
-  members: readonly HealthyMember[],
+  members: HealthyMember[],
   signal: AbortSignal | undefined,
 ): Promise<HealthyMember[]> {
-  const memberCount = new Set(members.map(({ memberId }) => memberId)).size;
-  if (memberCount < MAJORITY_MEMBERS_MIN) return [];
-  const revision = Math.min(...members.map((one) => one.revision));
-  const answers = await Promise.all(
-    members.map(({ endpoint }) =>
-      withClient({ ...server, endpoint, fallbacks: [] }, signal, (client) =>
-        client.call('HashKV', { revision: BigInt(revision) }),
-      ).catch(failureOfMember),
-    ),
-  );
-  const hashes = answers.flatMap((answer, i) =>
-    answer instanceof ToolError ? [] : { ...answer, member: members[i]! },
-  );
-  const agreeing = (own: (typeof hashes)[number]): Set<bigint> =>
-    new Set(hashes.filter((one) => one.hash === own.hash).map(({ member }) => member.memberId));
-  const usual = hashes.find((one) => agreeing(one).size > memberCount / 2);
-  return hashes.flatMap(({ hash, compactRevision, member }) =>
-    compactRevision === usual?.compactRevision && hash !== usual.hash ? member : [],
-  );
+  const commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
+  const sampleOf = async (member: HealthyMember): Promise<Sample> => {
+    const sample: Sample = { member, revision: undefined, hashed: undefined };
+    await withClient({ ...server, endpoint: member.endpoint, fallbacks: [] }, signal, async (client) => {
+      sample.revision = (
+        await client.call('Range', { key: Uint8Array.of(0), countOnly: true })
+      ).header?.revision;
+      sample.hashed = await client.call('HashKV', { revision: commonRevision });
+    }).catch(failureOfMember);
+    return sample;
+  };
+  const samples = await Promise.all(members.map(sampleOf));
+  const distinct = [...new Map(samples.map((one) => [one.member.memberId, one])).values()];
+  const countOf = (own: Sample, wanted: 'same' | 'different'): number =>
+    distinct.filter(
+      (one) => one.member.memberId !== own.member.memberId && compareSamples(own, one) === wanted,
+    ).length;
+  const kept = samples.filter((one) => countOf(one, 'different') <= distinct.length / 2);
+  if (kept.length === 0) return members;
+  return kept
+    .sort(
+      (a, b) =>
+        Number(a.member.isCorrupt) - Number(b.member.isCorrupt) || countOf(b, 'same') - countOf(a, 'same'),
+    )
+    .map(({ member }) => member);
 }
