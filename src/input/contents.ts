@@ -10,7 +10,13 @@ import {
   WAL_DIRECTORY,
 } from '../format/datadir.ts';
 import { isDatabase, isLevelFile } from './file-type.ts';
-import { isBackupEntry, parseGardenerName, reasonToSkip } from './layouts.ts';
+import {
+  isBackupEntry,
+  isNamedAsBackup,
+  layoutOfCompanion,
+  parseGardenerName,
+  reasonToSkip,
+} from './layouts.ts';
 
 type Meaning = 'database' | 'packed' | 'other';
 
@@ -90,8 +96,10 @@ export class Contents {
       directory !== undefined || isDatabase(head) ? 'database' : containerOfStart(head) && 'packed';
     // A backup that has lost its meta pages is known only by its name, or by an intact one in the archive.
     const mayBeBackup = reasonToSkip(basename(name)) === undefined;
-    const isNamedAsBackup = mayBeBackup && (name.endsWith('.db') || isBackupEntry(name));
-    this.#set(root, meaning || (isNamedAsBackup ? 'database' : 'other'));
+    const isOfLayout =
+      isBackupEntry(name) || (isNamedAsBackup(`/${name}`) && !layoutOfCompanion(basename(dirname(name))));
+    const isNamed = mayBeBackup && (name.endsWith('.db') || isOfLayout);
+    this.#set(root, meaning || (isNamed ? 'database' : 'other'));
     if (root !== name) return;
     if (meaning === 'database') this.#backupFolders.add(dirname(name));
     const isBlank = head.every((byte) => byte === 0);

@@ -185,6 +185,14 @@ test('does not pass over an encrypted backup in an archive, or a missing SHA-256
   assert.equal((await verifyAll([join(folder, 'cut.tar')])).outcome, 'damage');
 });
 
+test('does not pass over an empty backup beside a packed one in an archive', async (t) => {
+  const files = await LAYOUTS['k3s']!(BACKUP, 1);
+  const outcomeOf = async (more: Files): Promise<string> =>
+    (await verifyAll([writeFiles(scratch(t), { 'a.tar': tarOf({ ...files, ...more }) })])).outcome;
+  assert.equal(await outcomeOf({}), 'good');
+  assert.equal(await outcomeOf({ 'etcd-snapshot-a-1772442002.zip': Buffer.alloc(0) }), 'failed');
+});
+
 test('does not take text for zlib', async (t) => {
   const folder = writeFiles(scratch(t), { formula: Buffer.from('x^2 + y^2 = 1\n') });
   assert.equal((await verifyAll([folder])).counts.unchecked, 1);
