@@ -1,11 +1,12 @@
 /** Checks whether each etcd version could start from a directory. */
 import { basename } from 'node:path';
-import type { ErrorCode, Severity } from '../errors.ts';
+import { type ErrorCode, ignoreDamage, type Severity } from '../errors.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, snapAt, startIndex } from '../member/member-state.ts';
 import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
+import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
 import {
   compareVersions,
@@ -15,6 +16,8 @@ import {
   type Version,
   VERSIONS,
 } from '../store/versions.ts';
+import { faultOfAlarm } from './agreement/remaining.ts';
+import { v3RequestOf } from './agreement/writes.ts';
 import type { StartReport, VerifyReport } from './report.ts';
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
@@ -42,6 +45,7 @@ export async function judgeStart(
     const isReceived = typeof start === 'number' && start > (state.consistentIndex ?? 0);
     if (isReceived) received.set(start, await checkReceived(start));
   }
+  const writer = writerOf(member);
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
@@ -49,11 +53,13 @@ export async function judgeStart(
       obstacleInReceived(version, received.get(start)) ??
       misnamedSegment(start, scan) ??
       foreignSnapshot(start, member, scan) ??
-      obstacleTo(version, start, member);
+      obstacleTo(version, start, member) ??
+      (version === writer
+        ? undefined
+        : fatalAlarm(version, Math.max(start, state.consistentIndex ?? 0), scan));
     if (obstacle !== undefined) return { version, obstacle };
     return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
   });
-  const writer = writerOf(member);
   const own = starts.find(({ version }) => version === writer) ?? starts.at(-1)!;
   const [receivedIndex, installed] =
     [...received].find(([at]) => at === startIndex(own.version, member)) ?? [];
@@ -98,6 +104,22 @@ function misnamedSegment(start: number, { wal }: WalScan): string | undefined {
   const chosen = wal.segments.findLastIndex(({ index }) => index <= start);
   if (!next || wal.segments.findIndex(({ path }) => path === next.at.file) >= chosen) return undefined;
   return `it would begin with ${basename(wal.segments[chosen]!.path)}, but entry ${next.index} is in an earlier segment`;
+}
+
+/** Returns the first committed alarm after an index on which a version panics. The agreement covers the data's own version. */
+function fatalAlarm(version: Version, after: number, { wal }: WalScan): string | undefined {
+  const rules = REPLAY_RULES[version];
+  if (!rules.panicsOnUnknownAlarm && !rules.panicsOnEmptyRequests) return undefined;
+  for (const entry of wal.entries({ after, upTo: wal.commit })) {
+    try {
+      const request = v3RequestOf(entry);
+      const fault = request && faultOfAlarm(request, rules);
+      if (fault !== undefined) return `it cannot apply entry ${entry.index}: ${fault}`;
+    } catch (error) {
+      ignoreDamage(error);
+    }
+  }
+  return undefined;
 }
 
 /** Returns an obstacle if the raft snapshot at `start` lists neither this member nor one that the database knows. */

@@ -278,6 +278,14 @@ describe('for a transaction that deletes all keys, and keeps the value of one,',
   }
 });
 
+test('does not say that etcd 3.5 can start on an unknown alarm that etcd 3.4 has logged', async (t) => {
+  const member = await SimulatedMember.start(t, MEMBER, '3.4.0');
+  const database = await member.commit();
+  member.apply({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: 5 } });
+  const { starts } = await verify(await member.directory({ database }));
+  assert.match(starts!.find(({ version }) => version === '3.5')!.obstacle!, /unknown type 5/);
+});
+
 test('accepts an alarm of an unknown type, which etcd 3.6 stores', async (t) => {
   const member = await memberWithKeys(t);
   member.apply({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: 5 } });

@@ -83,23 +83,30 @@ function knownMemberIds({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): Membe
   return new Set([...members.map(({ id }) => id), ...removedMembers, ...inRaft, ...changed]);
 }
 
+/** Returns the reason why an etcd version with these rules panics on an alarm, if it does. */
+export function faultOfAlarm({ alarm }: InternalRaftRequest, rules: ReplayRules): string | undefined {
+  if (alarm?.action !== ALARM_ACTION.activate) return undefined;
+  if (rules.panicsOnUnknownAlarm && !(alarm.alarm in ALARM_NAMES))
+    return `it raises an alarm of the unknown type ${alarm.alarm}`;
+  const isEmpty = !alarm.alarm && !alarm.memberId;
+  return rules.panicsOnEmptyRequests && isEmpty
+    ? 'it raises an alarm without a type and a member'
+    : undefined;
+}
+
 /**
  * Returns the fault of a request that etcd applies without a check. Source:
  * etcd v3.6 server/etcdserver/apply/apply.go, server/etcdserver/txn/txn.go.
  */
 function faultOf(request: InternalRaftRequest, { applier, memberIds, rules }: Trial): Problem | undefined {
-  const { txn, alarm, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
+  const { txn, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
   const isEmpty = (op: RequestOp): boolean => !op.requestPut && !op.requestRange && !op.requestDeleteRange;
   if (txn && flatten({ requestTxn: txn }).some(isEmpty)) return 'its transaction has an empty operation';
-  if (rules.panicsOnUnknownAlarm && alarm?.action === ALARM_ACTION.activate && !(alarm.alarm in ALARM_NAMES))
-    return { ofVersion: `it raises an alarm of the unknown type ${alarm.alarm}` };
-  if (rules.panicsOnEmptyRequests) {
-    const { authRoleGrantPermission: grant } = request;
-    if (grant && !grant.perm && applier.users.role(grant.name))
-      return { ofVersion: 'it grants no permission' };
-    if (alarm?.action === ALARM_ACTION.activate && !alarm.alarm && !alarm.memberId)
-      return { ofVersion: 'it raises an alarm without a type and a member' };
-  }
+  const ofVersion = faultOfAlarm(request, rules);
+  if (ofVersion !== undefined) return { ofVersion };
+  const { authRoleGrantPermission: grant } = request;
+  if (rules.panicsOnEmptyRequests && grant && !grant.perm && applier.users.role(grant.name))
+    return { ofVersion: 'it grants no permission' };
   if (attributes) {
     const member = `member ${formatId(attributes.memberId)}`;
     if (!attributes.memberAttributes) return `the attributes of ${member} have no content`;
