@@ -202,8 +202,9 @@ function hasOldHistory(
   const isOld = (id: bigint | undefined): boolean =>
     id === undefined || members.length === 0 || members.includes(formatId(id));
   const hasOldWal = wals.some(({ wal }) => {
-    // A member that joined the old cluster after the derived state has a new id too.
-    const mayHaveJoined = !wal.isRestored && wal.firstIndex <= consistentIndex + 1;
+    // A member that joined the old cluster after the derived state has a new id too. Damage alone shows no restore.
+    const showsRestore = wal.isRestored && wal.records.some(({ index }) => index > 0);
+    const mayHaveJoined = !showsRestore && wal.firstIndex <= consistentIndex + 1;
     return mayHaveJoined || isOld(wal.reader.metadata?.nodeId);
   });
   const hasOldDatabase = databases.some(({ live, member }) => {
