@@ -6,7 +6,7 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
-/** Of two members that differ, neither is known to be right. */
+/** Two members that differ do not show which one is right. */
 const MAJORITY_MEMBERS_MIN = 3;
 
 export interface HealthyMember {
