@@ -124,7 +124,8 @@ export class EffectiveWal {
     const report: FindingSink = (finding) => {
       if (finding.severity !== 'note') {
         this.isEndDamaged = true;
-        if (readsPastTear && !this.hasNormalEntry) this.isRestored = true;
+        // A missing segment is reported before the first record is read.
+        if (readsPastTear && !this.hasNormalEntry && finding.code !== 'wal.sequence') this.isRestored = true;
       }
       findings!(finding);
     };

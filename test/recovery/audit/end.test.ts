@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -197,4 +205,13 @@ test('reports no v2 keys for etcd 3.6 before it has stored its storage version',
     bytes.fill('g', bytes.indexOf('first value'), bytes.indexOf('irst value')),
   );
   assert.deepEqual((await plan(dataDir)).losses, []);
+});
+
+test('does not take a missing segment for a sign of a restore', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(30));
+  const walDir = walPath(await member.directory({ cuts: [15, 25] }));
+  rmSync(join(walDir, readdirSync(walDir).sort()[1]!));
+  const { losses } = await recover([walDir], {}, plainContext());
+  assert.doesNotMatch(losses.map(({ message }) => message).join(), /restored/);
 });
