@@ -24,6 +24,7 @@ import { encodeIndex } from '../store/schema/rows.ts';
 import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import { findReapplied } from './audit/early-rows.ts';
+import { hasAlteredTtl } from './audit/lease-ttls.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
 import {
@@ -264,6 +265,10 @@ async function findDisagreement(
   const { databases, pacer } = readable;
   const contradiction = await findWalContradiction(database, tree, readable);
   if (contradiction) return contradiction;
+  const ownWal = databases.length > 1 ? database.member?.wal?.wal : undefined;
+  const state = { rows: new BoltView(tree.source), schema: tree.schema, index: tree.index ?? 0 };
+  if (ownWal?.termAt(state.index) !== undefined && (await hasAlteredTtl(state, ownWal, pacer)))
+    return new CorruptError('agreement.state', 'a lease has another TTL than its grant in the WAL');
   const others = databases.filter(
     (other) => other !== database && other.live && !other.origin && other.member !== (database.member ?? 0),
   );

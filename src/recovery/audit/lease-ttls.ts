@@ -1,22 +1,35 @@
 /** Compares the TTLs of the source's leases with their grants. `verify` cannot, because a grant of a used id fails. */
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import { certainEntries } from '../../member/effective-wal.ts';
+import { certainEntries, type EffectiveWal } from '../../member/effective-wal.ts';
+import type { PlacedState } from '../../state/comparison.ts';
 import { leaseKey, RAISED_TTL_MAX } from '../../store/apply/leases.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import type { AuditCase, ProvenSource } from './case.ts';
 
-/**
- * Records a loss for a lease whose TTL no grant explains, if it differs in one bit from that of a grant, or if the lease
- * was granted again after a revocation.
- */
+/** Records a loss if a lease of the source has an altered TTL. */
 export async function auditLeaseTtls(
   { ownWals, losses, pacer }: AuditCase,
   source: ProvenSource,
 ): Promise<void> {
-  const { rows, schema, index, witness } = source;
-  const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
-  if (!wal || !witness) return;
+  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
+  if (wal && source.witness && (await hasAlteredTtl(source, wal, pacer)))
+    losses.push({
+      kind: 'bucket',
+      message: `a lease of ${source.witness.name} has another TTL than its grant in the WAL`,
+    });
+}
+
+/**
+ * Returns whether a lease has a TTL that no grant explains, and that differs in one bit from that of a grant, or whose
+ * lease was granted again after a revocation.
+ */
+export async function hasAlteredTtl(
+  { rows, schema, index }: Pick<PlacedState, 'rows' | 'schema' | 'index'>,
+  wal: EffectiveWal,
+  pacer: Pacer,
+): Promise<boolean> {
   const [altered, confirmed, revoked] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
   for (const entry of certainEntries([wal], {
     after: wal.lastForcedIndex,
@@ -40,9 +53,5 @@ export async function auditLeaseTtls(
     else if (((bits & (bits - 1n)) === 0n || revoked.has(grant.id)) && entry.index <= index)
       altered.add(grant.id);
   }
-  if ([...altered].some((id) => !confirmed.has(id)))
-    losses.push({
-      kind: 'bucket',
-      message: `a lease of ${witness.name} has another TTL than its grant in the WAL`,
-    });
+  return [...altered].some((id) => !confirmed.has(id));
 }
