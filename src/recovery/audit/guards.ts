@@ -1,7 +1,8 @@
 /**
  * Compares a replay with the mod revisions that clients saw. A guard that names a revision which its key never had shows that
- * the source is wrong, or that the client has made the number up. One such guard is therefore only a doubt, unless the source
- * has the record under a damaged key. A second one is proof, unless a guard in between confirms the numbering.
+ * the source is wrong, that the WAL had lost writes at a restart, or that the client has made the number up. One such guard is
+ * therefore only a doubt, unless the source has the record under a damaged key. A second one is proof, unless a guard confirms
+ * the numbering.
  */
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { damageBetween, expectedRevisionOf } from '../../check/agreement/writes.ts';
@@ -23,18 +24,34 @@ export interface ImpossibleGuard {
   damagedKey: Uint8Array | undefined;
 }
 
-/** Number of different revisions from which clients have not just made them up. */
-const UNMATCHED_REVISIONS_MIN = 8;
+/** A point at which etcd may have started on a database with writes that its WAL had lost. */
+export interface Restart {
+  /** The first entry after it. */
+  index: number;
+  /** Revision of the replay before that entry. */
+  revision: number;
+  /** The first of the later revisions that guards have named for a key which never had them. */
+  unmatched: Set<number>;
+}
+
+/** Number of different revisions from which clients have not just made them up, even if no entry can have made them. */
+const UNMATCHED_REVISIONS_MAX = 8;
 
 export class GuardCheck {
   /** The guards that no later one has refuted, in the order of their entries. */
   impossible: ImpossibleGuard[] = [];
   readonly #source: PlacedState;
-  /** The first revisions that guards have named. Undefined once a guard has held. */
-  #unmatched: Set<number> | undefined = new Set();
+  /** The restarts after which no guard has confirmed a revision. Any new term can be a restart. */
+  #restarts: Restart[] = [];
+  #term: number | undefined;
+  #hasRun: boolean;
 
-  constructor(source: PlacedState) {
+  /** `term` is that of the last entry of the source. */
+  constructor(source: PlacedState, term: number | undefined) {
     this.#source = source;
+    this.#term = term;
+    this.#hasRun = source.index > 0;
+    if (!this.#hasRun) this.#restarts.push({ index: 1, revision: source.revision, unmatched: new Set() });
   }
 
   /** Whether the guards prove that the replay differs from what the cluster did. */
@@ -43,32 +60,54 @@ export class GuardCheck {
     return impossible.some(({ named, damagedKey }) => damagedKey || named !== impossible[0]!.named);
   }
 
-  /** Whether no guard has held, although many have named a revision. The cluster then had other revisions than the replay. */
+  /** Whether no guard has held since entry 1, although many have named a revision. */
   get isRenumbered(): boolean {
-    return (this.#unmatched?.size ?? 0) >= UNMATCHED_REVISIONS_MIN;
+    const [first] = this.#restarts;
+    return first?.index === 1 && first.unmatched.size >= UNMATCHED_REVISIONS_MAX;
+  }
+
+  /** Returns the first restart after entry `index` from which the guards name other revisions than the replay has. */
+  findRestart(index: number): Restart | undefined {
+    return this.#restarts.find((one) => one.index > Math.max(index, 1) && one.unmatched.size > 0);
   }
 
   /** Judges the guards of an entry. Call it before the entry is applied to `keys` and `rows`. */
   add(entry: WalEntry, keys: MvccStore, rows: BackendView): void {
-    const { index } = entry;
+    const { index, term } = entry;
+    if (this.#hasRun && term !== this.#term)
+      this.#restarts.push({ index, revision: keys.revision, unmatched: new Set() });
+    const request = requestIn(entry);
+    this.#term = term;
+    this.#hasRun ||= request !== undefined;
     const revisionMax = this.#source.revision + index - this.#source.index - 1;
-    for (const guard of requestIn(entry)?.txn?.compare ?? []) {
+    for (const guard of request?.txn?.compare ?? []) {
       const { key } = guard;
       const named = expectedRevisionOf(guard) ?? 0;
       // No record has revision 1, and each entry adds at most one revision.
       if (named <= 1) continue;
       const stored = keys.heads({ key, end: undefined })[0]?.modRevision;
-      if (stored === named) this.#unmatched = undefined;
-      else if (!this.isRenumbered) this.#unmatched?.add(named);
-      if (named > revisionMax) continue;
-      if (stored === named) this.impossible = this.impossible.filter(({ revision }) => revision >= named);
-      if (named <= (stored ?? 0)) continue;
+      if (stored === named) {
+        this.#restarts = this.#restarts.filter(({ revision }) => revision >= named);
+        this.impossible = this.impossible.filter(({ revision }) => revision >= named);
+        continue;
+      }
       const written = (rowsAt(rows, named) ?? []).map(({ value }) => keyValue.decode(value).key);
       if (written.some((other) => compareBytes(other, key) === 0)) continue;
       const damagedKey = stored ? undefined : written.find((other) => damageBetween(key, other));
-      // An absent key may have been deleted, and its history compacted.
-      if (!stored && !damagedKey && named <= keys.compactRevision) continue;
-      this.impossible.push({ index, key: Uint8Array.from(key), named, revision: keys.revision, damagedKey });
+      // The key may have been overwritten or deleted, and its history compacted.
+      if (named < (stored ?? Infinity) && !damagedKey && named <= keys.compactRevision) continue;
+      for (const restart of this.#restarts) {
+        const isExplained = restart.revision < named && (named <= revisionMax || restart.index === 1);
+        if (isExplained && restart.unmatched.size < UNMATCHED_REVISIONS_MAX) restart.unmatched.add(named);
+      }
+      if ((stored ?? 0) < named && named <= revisionMax)
+        this.impossible.push({
+          index,
+          key: Uint8Array.from(key),
+          named,
+          revision: keys.revision,
+          damagedKey,
+        });
     }
   }
 }

@@ -2,7 +2,9 @@
  * Proves that the result is an undamaged database, or the empty one, plus WAL entries without a gap, and that no outcome
  * was guessed. It applies the entries itself, and compares every row.
  */
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { listNames } from '../../bytes/disk/directory.ts';
 import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
@@ -12,6 +14,7 @@ import { withOlderMeta } from '../../format/bolt/meta.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
+import { parseSnapName } from '../../format/snap/file.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
 import { type EffectiveWal, type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import type { RejectedEntry } from '../../member/replay.ts';
@@ -202,6 +205,8 @@ function findObstacle(
     return `it may have applied entries of the members that --force-new-cluster has removed at entry ${fork}`;
   const walTerm = first.span.termAt(index) ?? term;
   if (index > forcedIndex && walTerm !== (term ?? walTerm)) return `the WAL has another entry ${index}`;
+  const snap = links.map(findConflictingSnap).find(Boolean);
+  if (snap) return `${snap} shows other entries, so etcd has probably restarted on a WAL that had lost them`;
   const unsupported = unsupportedVersionOf(source.schema, first.owner.wal);
   if (unsupported !== undefined) return `etcd ${unsupported} wrote the WAL, and its rules are unknown`;
   if (isCommitted(links.at(-1)!, audit)) return undefined;
@@ -209,6 +214,15 @@ function findObstacle(
   audit.limits.push('it includes entries that are not known to be committed');
   audit.committedIndex = Math.max(index, lastCommitted(links.at(-1)!, audit));
   return undefined;
+}
+
+/** Returns the path of a raft snapshot that has another term than the entry of the link at its index. */
+function findConflictingSnap({ span, owner: { member }, after, upTo }: EntryLink): string | undefined {
+  const name = (member ? listNames(member.snapDir) : []).find((one) => {
+    const { index = 0, term } = parseSnapName(one) ?? {};
+    return after < index && index <= upTo && span.termAt(index) !== term;
+  });
+  return name && join(member!.snapDir, name);
 }
 
 /**
@@ -333,8 +347,8 @@ async function replayAndCompare(
     source.witness?.isSealed !== false ||
     (schemaTraitsOf(source.schema).keepsBucketsCurrent &&
       [...audit.ownWals].some(({ wal }) => isFromStart(wal)));
-  const guards = isCovered && source.witness ? undefined : new GuardCheck(source);
-  let replayed = await replayLinks(links, source, audit, { onEntry: guards?.add.bind(guards) });
+  const guards = new GuardCheck(source, links[0]!.span.termAt(source.index) ?? source.term);
+  let replayed = await replayLinks(links, source, audit, { onEntry: guards.add.bind(guards) });
   if (!replayed) return 'an entry does not decode';
   const [first, ...more] = [...replayed.ambiguous, ...replayed.disputed].sort((a, b) => a.index - b.index);
   if (first && (await isOutcomeShown(source, audit)))
@@ -356,9 +370,9 @@ async function replayAndCompare(
     return void losses.push({ kind: 'entries', message });
   }
   // If its WAL is deleted, etcd begins a new one on the old database.
-  if (!source.witness && guards!.isRenumbered)
-    return 'no guard holds, so the WAL probably began on a database with keys';
-  if (guards && !isCovered && !first) reportGuards(guards, source, audit);
+  if (guards.isRenumbered) return 'no guard holds, so the WAL probably began on a database with keys';
+  if (!isCovered && !first) reportGuards(guards, source, audit);
+  if (!first) reportRestart(guards, audit);
   const [denied, blocked] = isCovered ? [] : [refusedBy('permission')[0], refusedBy('alarm')[0]];
   if (denied) audit.limits.push(`only the roles in ${name} show that etcd refused entry ${denied}`);
   if (blocked && !areAlarmsLogged(links[0]!, source))
@@ -389,6 +403,20 @@ function reportGuards(
   audit.guessedIndex = first.index;
   audit.losses.push({ kind: 'entries', message: `${witness!.name} contradicts what clients saw: ${claim}` });
   if (first.damagedKey) audit.keys.push({ key: first.damagedKey, doubt: 'conflict' });
+}
+
+/** Reports a restart after which the guards contradict the replay, unless a database shows what etcd has applied since. */
+function reportRestart(guards: GuardCheck, audit: AuditCase): void {
+  const applied = audit.witnesses.databases.flatMap(({ member, damage, index }) =>
+    damage === undefined && member?.wal && audit.ownWals.has(member.wal) ? index : [],
+  );
+  const restart = guards.findRestart(Math.max(0, ...applied));
+  if (!restart || audit.guessedIndex !== undefined) return;
+  const claim = `after entry ${restart.index}, clients expect revisions that their keys never had`;
+  if (restart.unmatched.size === 1) return void (audit.doubt ??= claim);
+  audit.guessedIndex = restart.index;
+  const message = `any key may be wrong or missing: ${claim}, so etcd has probably restarted on a WAL that had lost entries`;
+  audit.losses.push({ kind: 'unproven', message });
 }
 
 /**

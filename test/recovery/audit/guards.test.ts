@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
+import { backupOf } from '../../fuzz/simulation/files.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
-import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { scratch } from '../../support/scratch.ts';
+import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, swap } from '../../support/workloads.ts';
 
 /** The revision of key `pod` in the database, which ends at revision 5. The WAL begins after that write. */
@@ -67,3 +71,43 @@ test('doubts a WAL that etcd has begun on an old database', async (t) => {
   const { losses } = await recover([walPath(await member.directory())], {}, plainContext());
   assert.match(losses[0]!.message, /probably began on a database with keys/);
 });
+
+/** Returns the verdicts for the WAL alone and with a backup, if it has lost `lost` at a restart and `later` follow. */
+async function verdictsAfterRestart(t: TestContext, lost: Request[], later: Request[]): Promise<string[]> {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('old'), put('other'));
+  const backup = join(scratch(t), 'backup.db');
+  writeFileSync(backup, backupOf(await member.commit()));
+  member.apply(swap('other', 'v', 3));
+  member.term++;
+  for (const request of lost) member.misapply({ authUserList: {} }, request);
+  member.apply(...later);
+  const dataDir = await member.directory();
+  rmSync(databasePath(dataDir));
+  const reports = [[dataDir], [dataDir, backup]].map((inputs) => recover(inputs, {}, plainContext()));
+  return (await Promise.all(reports)).map(({ verdict }) => verdict);
+}
+
+const LOST = [put('x'), put('y')];
+
+const RESTARTS: Record<string, [lost: Request[], later: Request[], verdict: string]> = {
+  'updates that pass': [[], [put('a'), put('b'), swap('a', 'v', 5), swap('b', 'v', 6)], 'COMPLETE'],
+  'made-up revisions and an update that passes': [
+    [],
+    [put('a'), put('b'), swap('a', 'v', 6), swap('b', 'v', 5), swap('a', 'v', 5)],
+    'COMPLETE',
+  ],
+  'updates of lost keys': [LOST, [swap('x', 'v', 5), swap('y', 'v', 6)], 'PARTIAL'],
+  'shifted updates, and one of an old key that passes': [
+    LOST,
+    [put('a'), put('b'), swap('a', 'v', 7), swap('b', 'v', 8), swap('old', 'v', 2)],
+    'PARTIAL',
+  ],
+  'one shifted update': [LOST, [put('a'), swap('a', 'v', 7)], 'CONSISTENT'],
+};
+
+for (const [name, [lost, later, verdict]] of Object.entries(RESTARTS)) {
+  test(`is ${verdict} without a database, after a restart and ${name}`, async (t) => {
+    assert.deepEqual(await verdictsAfterRestart(t, lost, later), [verdict, verdict]);
+  });
+}

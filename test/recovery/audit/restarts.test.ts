@@ -1,11 +1,13 @@
 /** Members that have continued on a database with the effects of entries which their WAL has lost. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
+import { formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
+import { snapFile } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
 import { REFUSALS } from '../../fuzz/simulation/judge.ts';
@@ -14,7 +16,12 @@ import { isSameState, stateOf, viewOf } from '../../fuzz/simulation/state.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { randomFor } from '../../support/mutate.ts';
 import { scratch } from '../../support/scratch.ts';
-import { type Request, SimulatedMember, UNSYNCED_DISK } from '../../support/simulated-member.ts';
+import {
+  databasePath,
+  type Request,
+  SimulatedMember,
+  UNSYNCED_DISK,
+} from '../../support/simulated-member.ts';
 import { isFull } from '../../support/tier.ts';
 import { compact, puts } from '../../support/workloads.ts';
 
@@ -71,6 +78,22 @@ test('does not go back through a new WAL that has not reached its compacted data
   restarted.apply(put('skipped', 'a'), put('skipped', 'b'));
   const dataDir = await restarted.directory({ database: await old.commit() });
   assert.equal((await recover([dataDir], { until: { revision: 2 } }, plainContext())).verdict, 'PARTIAL');
+});
+
+test('rejects entries that have another term than a raft snapshot at their index', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3));
+  member.term++;
+  member.apply(...puts(3));
+  const verdicts = [];
+  for (const term of [member.term, member.term - 1]) {
+    const dataDir = await member.directory();
+    const snapshot = { term, index: member.lastIndex - 1 };
+    rmSync(databasePath(dataDir));
+    writeFileSync(join(dirname(databasePath(dataDir)), formatSnapName(snapshot)), snapFile(snapshot));
+    verdicts.push((await recover([dataDir], {}, plainContext())).verdict);
+  }
+  assert.deepEqual(verdicts, ['COMPLETE', 'PARTIAL']);
 });
 
 const TRY_COUNT = isFull ? 1000 : 60;
