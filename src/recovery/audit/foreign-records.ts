@@ -5,6 +5,7 @@ import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
+import { certainEntries } from '../../member/effective-wal.ts';
 import { scanPuts } from '../../state/last-position.ts';
 import { namedKeys } from '../../state/losses.ts';
 import type { Pair } from '../../store/backend/backend.ts';
@@ -64,11 +65,10 @@ async function hasOvertakenKeys(
 
 /** Returns whether no entry of a complete WAL writes several of these `latin1` keys. Removes the others from the set. */
 async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: AuditCase): Promise<boolean> {
-  const complete = [...ownWals].find(
-    ({ wal }) => wal.whyIncomplete === undefined && wal.lastIndex >= result.index,
-  );
-  if (!complete) return false;
-  for (const { key } of namedKeys(complete.wal.entries({ after: 0, upTo: Infinity }), 'conflict')) {
+  const wals = [...ownWals].map(({ wal }) => wal);
+  if (!wals.some((wal) => wal.whyIncomplete === undefined && wal.lastIndex >= result.index)) return false;
+  // The complete WAL can be an old copy, which the others continue.
+  for (const { key } of namedKeys(certainEntries(wals, { after: 0, upTo: Infinity }), 'conflict')) {
     if (keys.size < FOREIGN_RECORDS_MIN) break;
     keys.delete(latin1(key));
     if (pacer.isDue()) await pacer.yieldIfDue();
