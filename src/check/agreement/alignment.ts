@@ -30,6 +30,8 @@ export interface Alignment {
   low: number;
   /** Highest revision that may be the next one to assign to an entry. */
   high: number;
+  /** Lowest revision that a distinctive entry matches. Where a purged WAL begins, a failed entry can match by chance. */
+  distinctRevision?: number;
   cost: number;
   /** Differences between the database and the WAL that this alignment assumes, newest first. */
   differences: readonly Difference[];
@@ -148,6 +150,7 @@ function advance(alignment: Alignment, write: Write, input: AlignmentInput, next
   if (matched === low)
     alignment.cost += isCertain || isDistinctive(op) ? COSTS.distinctiveMatch : COSTS.match;
   if (isCertain) alignment.high--;
+  if (isDistinctive(op)) alignment.distinctRevision = matched;
   if (index > input.consistentIndex) alignment.aheadCount++;
   alignment.low = matched - 1;
   alignment.newestIndex ??= index;

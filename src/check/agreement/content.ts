@@ -55,7 +55,8 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
   }
   for (const { key, ...finding } of findings)
     subject.sink({ ...finding, where: { file: subject.file, ...(key && { key: latin1(key) }) } });
-  if (findings.length === 0) await kept.check(subject, input, best.low);
+  const loggedAfter = input.isComplete ? best.low : Math.min(best.high, best.distinctRevision ?? Infinity);
+  if (findings.length === 0) await kept.check(subject, input, loggedAfter);
   return { revisionCount: input.revision - input.floor, comparedCount: input.revision - best.low };
 }
 

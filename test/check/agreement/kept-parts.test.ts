@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { keyValue, type KeyValue } from '../../../src/format/proto/mvccpb.ts';
+import { COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
@@ -56,6 +57,16 @@ test('accepts a put that keeps its value and sets a negative lease', async (t) =
   const member = await SimulatedMember.start(t);
   member.apply(grant(-4n), put('k', 'first'), { put: { key: text('k'), ignoreValue: true, lease: -4n } });
   assert.equal((await verify(await member.directory())).verdict, 'GOOD');
+});
+
+test('accepts a change before the WAL, although a failed put of the WAL matches it', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(grant(6n), put('k', 'a'), put('k', 'a', 6n));
+  const firstIndex = member.lastIndex + 1;
+  const requestPut = { key: text('k'), value: text('a'), ignoreLease: true };
+  const compare = [{ key: text('k'), target: COMPARE_TARGET.mod, modRevision: 2n }];
+  member.apply({ txn: { compare, success: [{ requestPut }] } }, ...puts(3));
+  assert.equal((await verify(await member.directory({ firstIndex }))).verdict, 'GOOD');
 });
 
 for (const [name, one] of Object.entries(CASES)) {
