@@ -142,9 +142,10 @@ export function findStrayDirectory(memberDir: string): { path: string; obstacle:
   const proxy = join(memberDir, '..', 'proxy');
   if (basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy))
     return { path: proxy, obstacle: 'the data directory also holds that of a proxy' };
-  const probe = [dirname(memberDir), memberDir].map((folder) => join(folder, '.touch')).find(isDirectory);
-  if (probe !== undefined) return { path: probe, obstacle: 'etcd cannot write its test file .touch' };
   const snapDir = join(memberDir, SNAP_DIRECTORY);
+  const probes = [dirname(memberDir), memberDir, snapDir].map((folder) => join(folder, '.touch'));
+  const probe = probes.find(isDirectory);
+  if (probe !== undefined) return { path: probe, obstacle: 'etcd cannot write its test file .touch' };
   const path = listNames(snapDir)
     .flatMap((name) => (name.startsWith('db.tmp') ? join(snapDir, name) : []))
     .find((one) => isDirectory(one) && listNames(one).length > 0);

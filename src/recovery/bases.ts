@@ -5,6 +5,7 @@ import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
+import type { Subject } from '../check/agreement/subject.ts';
 import { countWrites } from '../check/agreement/writes.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
@@ -135,7 +136,8 @@ async function candidateOf(
       isComplete && findReapplied(wal.entriesIn(point.index, wal.lastIndex), { rows, schema: tree.schema });
     if (isReapplied && (await hasCertainOutcome(readable))) return undefined;
     const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
-    return isRestoredFrom ? asRestored(base) : base;
+    if (isRestoredFrom) return asRestored(base);
+    return database.precedesRestore ? { ...base, point: undefined } : base;
   };
   const ownWal = tree === database.live ? database.member?.wal?.wal : undefined;
   return {
@@ -247,10 +249,24 @@ async function findWalContradiction(
     if (!wal?.spans().slice(-1).every(isCertainSpan)) continue;
     const subject = { file: database.name, rows: new BoltView(source), schema, wal, pacer };
     await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
+    database.precedesRestore =
+      findings.length > 0 && database.digest === 'good' && (await precedesRestore(subject));
+    if (database.precedesRestore) return undefined;
   }
   for (const { where } of findings) if (where.key !== undefined) database.contradictedKeys.add(where.key);
   const found = findings.find((finding) => affectedBy(finding) === 'base');
   return found && new CorruptError(found.code, found.message, { where: found.where });
+}
+
+/** Returns whether the WAL is that of a restored member, and the rows have none of its writes. */
+async function precedesRestore({
+  rows,
+  wal,
+  pacer,
+}: Pick<Subject, 'rows' | 'wal' | 'pacer'>): Promise<boolean> {
+  if (!wal.isRestored) return false;
+  const entries = certainEntries([wal], { after: 0, upTo: Infinity });
+  return (await findAnchors(rows, entries, pacer).catch(ignoreDamage))?.length === 0;
 }
 
 /**

@@ -103,10 +103,11 @@ async function auditClaim(
   if (source) await auditRestarts(audit, source);
   if (source) await auditRestores(audit, source);
   const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
-  if (source?.witness && !source.witness.isSealed && !isRolledBack(source, audit)) {
+  if (source?.witness && !source.witness.isSealed) {
     await auditEarlierSpans(audit, source);
     await auditLeaseTtls(audit, source);
-    await auditSecondSource(audit, source);
+    // A rollback takes all its rows from the source, so the derivation must reach that.
+    await auditSecondSource(isRolledBack(source, audit) ? { ...audit, result: source } : audit, source);
   }
   if (source) await auditAbsentWrites(audit, source);
   if (source) await auditDroppedPuts(audit, source);

@@ -227,7 +227,9 @@ function placeDatabase(
     const isAncestor = isProven && mayBeAncestor;
     if (isTied && isProven)
       return { kind: 'entries', message: `the WAL of ${name} continues another history` };
-    if (isAncestor || (claim.until && !isOtherCluster && revision > result.revision)) return undefined;
+    // A restore can change the ids. `agrees` and `restores.ts` then check that the member descends from the result.
+    const mayFollow = !isOtherCluster || (isProven && !damage && database.member?.wal?.wal.isRestored);
+    if (isAncestor || (claim.until && mayFollow && revision > result.revision)) return undefined;
     const message = mayBeAncestor
       ? `${name} is probably from before a restore, but only an undamaged database can confirm that`
       : `${name} is of another history, and may hold later writes`;

@@ -19,6 +19,8 @@ import { REVOCATION } from '../../check/agreement/writes.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { encodeMark, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
+import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { ACCOUNT_WRITES, type AuditCase, findContradiction, type ProvenSource } from './case.ts';
@@ -27,6 +29,8 @@ import { type EntryLink, linkEntries, replayLinks } from './links.ts';
 import { EMPTY_NAME, emptyState, isFromStart } from './source.ts';
 
 const NOTHING = new Uint8Array();
+/** Divisor of the numbers that people pass to `--bump-revision`. The distance to an older backup is rarely as round. */
+const BUMP_STEP = 100;
 
 /** Records a loss if another derivation differs from the result. */
 export async function auditSecondSource(audit: AuditCase, source: ProvenSource): Promise<void> {
@@ -88,7 +92,7 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
   const newest = wals.some(({ isRestored }) => isRestored)
     ? backups.findLast(({ state }) => !isOnWal(state))
     : undefined;
-  const derived = newest && (await deriveFrom(newest.state, audit, { after: 0 }));
+  const derived = newest && (await deriveFrom(withBump(newest.state, source), audit, { after: 0 }));
   if (!derived) return;
   // A backup with a lower auth revision is older than the one that was restored.
   const lead = authLeadOf(derived, result);
@@ -96,6 +100,19 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     await compareDerived(derived, newest.name, audit);
   else if (lead === 0 && (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer)))
     reportAccess(`${newest.name} with the WAL`, audit);
+}
+
+/** Adds the bump of a restore to a backup, if the next record of the source is one, at a round distance. */
+function withBump(backup: PlacedState, source: PlacedState): PlacedState {
+  const [next] = source.rows.scan('key', { from: encodeRevision(backup.revision + 1, 0) });
+  if (next?.value.length !== 0) return backup;
+  const record = new RecordView();
+  record.decodeRevision(next.key, 0, next.key.length);
+  if ((record.main - backup.revision) % BUMP_STEP !== 0) return backup;
+  const rows = new Overlay(backup.rows);
+  rows.put('key', encodeRevision(record.main, 0), NOTHING);
+  rows.put('meta', Buffer.from(SCHEDULED_KEY), encodeMark(record.main));
+  return placeState(rows, 'the restored backup');
 }
 
 /**

@@ -144,7 +144,9 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
     const termLoss = isOwn ? findTermConflict(source, one) : undefined;
     if (termLoss) losses.push({ kind: 'unproven', message: `${witness!.name} ${termLoss}` });
     if (isTied && witness?.isSealed === false) absentWrites.set(one, []);
-    const isCompared = witness && (isTied || !isForeign);
+    // `--until` can name a point before a restore, which `restores.ts` checks.
+    const mayBeLater = audit.claim.until !== undefined && wal.isRestored && witness?.isSealed;
+    const isCompared = witness && (isTied || !(isForeign || mayBeLater));
     const found = isCompared && (await findContradiction(source, one, pacer, absentWrites.get(one)));
     if (!found) continue;
     // etcd 3.4 can have changed its leases in entries that only a more recent WAL holds.

@@ -9,7 +9,7 @@ import { addDamage, drawStale, type TryOptions } from './draw.ts';
 import { holdsData, type Input, isIntact, PAGE_SIZE } from './files.ts';
 import { type Fault, matchesOf, uncommittedIn } from './judge.ts';
 import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
-import { isSameState, newestOf, type TrueEntry, viewOf } from './state.ts';
+import { ancestorsOf, isSameState, newestOf, type TrueEntry, viewOf } from './state.ts';
 
 export interface Try {
   random: Random;
@@ -97,7 +97,14 @@ const oneMoreInput: Property = async (more, attempt) => {
   });
   if (lost.length === 0) return undefined;
   const reached = more.result && newestOf(matchesOf(more, more.result, moment));
-  const isOldCopy = reached && looksLikeAncestor(truth, reached, compactRevisionOf(more.result!));
+  // Damage can have removed all records after the point at which the histories part.
+  const readable = ancestorsOf(truth).find(({ state }) => state.revision <= fewer.result!.state.revision);
+  const isOldCopy =
+    reached &&
+    (looksLikeAncestor(truth, reached, compactRevisionOf(more.result!)) ||
+      (!ancestorsOf(reached).includes(truth) &&
+        !ancestorsOf(truth).includes(reached) &&
+        ancestorsOf(reached).includes(readable!)));
   const damageExcuse = (await hasSilentDamage(more)) ? 'unprotected-bytes' : undefined;
   const excuse = isOldCopy ? 'like-an-ancestor' : damageExcuse;
   return { kind: 'property-2', detail: `input ${position} loses ${lost.join(' ')}`, excuse };

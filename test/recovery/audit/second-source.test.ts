@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { lease } from '../../../src/format/proto/leasepb.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
@@ -10,7 +12,7 @@ import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
-import { put } from '../../store/apply/state-machine.ts';
+import { grant, put } from '../../store/apply/state-machine.ts';
 import { sealed, text } from '../../store/database-builder.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
@@ -49,9 +51,14 @@ describe('for a wrong version of a key below the compaction, beside a purged WAL
 });
 
 /** Restores a database with the same ids each time, and applies the requests. Returns the directory and its backup. */
-async function restoredWith(t: TestContext, backup: string, requests: Request[]): Promise<[string, string]> {
+async function restoredWith(
+  t: TestContext,
+  backup: string,
+  requests: Request[],
+  bump = 0,
+): Promise<[string, string]> {
   const [dataDir, next] = [join(scratch(t), 'restored'), join(scratch(t), 'backup.db')];
-  await restoreSnapshot(backup, { target: { dataDir }, bump: 0, token: 'same' }, plainContext());
+  await restoreSnapshot(backup, { target: { dataDir }, bump, token: 'same' }, plainContext());
   const member = await SimulatedMember.open(t, 0n, readFileSync(databasePath(dataDir)));
   member.append(new Uint8Array());
   appendTo(dataDir, (writer) => {
@@ -72,6 +79,46 @@ test('accepts the backup of a restore whose last write the member has repeated a
   const [, backup] = await restoredWith(t, empty, puts(3));
   const [dataDir] = await restoredWith(t, backup, [...puts(3), put('later')]);
   assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
+});
+
+describe('beside the backup of its restore', () => {
+  /** Returns a restored member in which `from` is replaced by `to` everywhere, and that backup. */
+  async function inputsOf(t: TestContext, bump: number, from = '', to = ''): Promise<string[]> {
+    const backup = join(scratch(t), 'backup.db');
+    const member = await SimulatedMember.start(t);
+    member.apply(grant(3n, 9000n), put('old', 'intact value'), ...puts(10));
+    writeFileSync(backup, sealed(await member.commit()));
+    const later = Array.from({ length: 30 }, (_, i) => put(`later${i}`));
+    const [dataDir] = await restoredWith(t, backup, later, bump);
+    const content = readFileSync(databasePath(dataDir), 'latin1');
+    assert.ok(content.includes(from));
+    writeFileSync(databasePath(dataDir), content.replaceAll(from, to), 'latin1');
+    return [dataDir, backup];
+  }
+
+  const [intact, flipped] = [9000, 808].map((ttl) => latin1(lease.encode({ id: 3n, ttl })));
+  for (const bump of [0, 1000])
+    for (const until of [undefined, { revision: 30 + bump }])
+      test(`finds a flipped TTL after a bump of ${bump}${until ? ', with --until' : ''}`, async (t) => {
+        const sound = await recover(await inputsOf(t, bump), { until }, plainContext());
+        const damaged = await recover(await inputsOf(t, bump, intact, flipped), { until }, plainContext());
+        assert.deepEqual([sound.losses, damaged.verdict], [[], 'PARTIAL']);
+      });
+
+  test('takes the leases from it for its own revision', async (t) => {
+    const { verdict, base, losses } = await recover(
+      await inputsOf(t, 0),
+      { until: { revision: 12 } },
+      plainContext(),
+    );
+    assert.deepEqual([losses, verdict, base.kind], [[], 'COMPLETE', 'backup']);
+  });
+
+  test('takes a damaged value from it', async (t) => {
+    const output = join(scratch(t), 'rescued.db');
+    await recover(await inputsOf(t, 0, 'intact value', 'intact valud'), { output }, plainContext());
+    assert.ok(readFileSync(output).includes('intact value'));
+  });
 });
 
 test('reaches a revision that a restored member has compacted, from the backup of its restore', async (t) => {
