@@ -89,8 +89,8 @@ export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
     if (isFile(path)) {
       const kind = kindOfPath(path);
       if (kind === 'segment' || isBackup(path)) return true;
-      if (KINDS_WITHOUT_KEYS.includes(kind)) return false;
       const head = headOf(path);
+      if (KINDS_WITHOUT_KEYS.includes(kind)) return isSegment(head);
       return head.some(isBinary) || ENCODED_START.test(latin1(head));
     }
     const names = depth > 0 && isDirectory(path) ? listNames(path) : [];

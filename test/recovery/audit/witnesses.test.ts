@@ -8,7 +8,7 @@ import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { describeLosses, type RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
-import { filesIn } from '../../check/directories.ts';
+import { filesIn, SEGMENT_0 } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
@@ -74,6 +74,12 @@ test('doubts a member beside a later copy without meta pages', async (t) => {
     bytes.fill(0, 0, 2 * readMetas(new MemorySource(bytes)).pageSize),
   );
   await assertDoubted(/db.bak reaches revision 102/, dataDir);
+});
+
+test('doubts a member whose preallocated file is a segment', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  copyFileSync(join(walPath(later), SEGMENT_0), join(walPath(dataDir), '1.tmp'));
+  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
 });
 
 test('ignores text in a data directory, but not a file of an unknown format', async (t) => {
