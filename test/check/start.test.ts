@@ -220,8 +220,10 @@ test('does not start from a raft snapshot of another cluster', async (t) => {
 });
 
 test('does not start if a directory has the name of the file that tests for write access', async (t) => {
-  const directory = scratch(t);
-  mkdirSync(join(plantMember(directory, {}), '.touch'));
-  const { starts } = await verify(directory);
-  assert.ok(starts.every(({ obstacle }) => obstacle?.includes('.touch')));
+  for (const name of ['.touch', 'snap/.touch']) {
+    const directory = scratch(t);
+    mkdirSync(join(plantMember(directory, {}), name));
+    const { starts } = await verify(directory);
+    assert.ok(starts.every(({ obstacle }) => obstacle?.includes('.touch')));
+  }
 });
