@@ -43,7 +43,7 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
     if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
       return reportAccess('the WAL', audit);
-    const mayHaveGaps = !derived && schemaTraitsOf(result.schema).keepsBucketsCurrent;
+    const mayHaveGaps = !derived && isRepeatable(audit);
     if (mayHaveGaps && (await hasOtherAccounts(empty, audit))) return reportAccess('the WAL', audit);
     // Only a replay with the keys shows which writes etcd has refused. The alarms and the auth revision decide that too.
     const mayBeRefused =
@@ -81,24 +81,28 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
       !state.schema.storedOrigin &&
       shareMember(state.schema, result.schema) &&
       isOnWal(state);
-    const derived = isTied ? await deriveFrom(state, audit, { after: state.index }) : undefined;
+    const derived = isTied ? await replayFrom(state, audit, { after: state.index }) : undefined;
     if (!derived) continue;
     // The restored cluster may have repeated the last write of its backup at the same entry.
     const mayBeRestored = derived.revision !== result.revision && wals.some(({ isRestored }) => isRestored);
-    const restored = mayBeRestored ? await deriveFrom(state, audit, { after: 0 }) : undefined;
+    const restored = mayBeRestored ? await replayFrom(state, audit, { after: 0 }) : undefined;
     return await compareDerived(restored?.revision === result.revision ? restored : derived, name, audit);
   }
   // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
   const newest = wals.some(({ isRestored }) => isRestored)
     ? backups.findLast(({ state }) => !isOnWal(state))
     : undefined;
-  const derived = newest && (await deriveFrom(withBump(newest.state, source), audit, { after: 0 }));
+  const derived = newest && (await replayFrom(withBump(newest.state, source), audit, { after: 0 }));
   if (!derived) return;
   // A backup with a lower auth revision is older than the one that was restored.
   const lead = authLeadOf(derived, result);
   if (lead >= 0 && derived.revision === result.revision && newest.state.revision < result.revision)
     await compareDerived(derived, newest.name, audit);
-  else if (lead === 0 && (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer)))
+  else if (
+    lead === 0 &&
+    isRepeatable(audit) &&
+    (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer))
+  )
     reportAccess(`${newest.name} with the WAL`, audit);
 }
 
@@ -149,6 +153,7 @@ function hasRefusableChange(link: EntryLink): boolean {
 
 async function compareDerived(derived: PlacedState, name: string, audit: AuditCase): Promise<void> {
   const { result, losses, keys, pacer, disk } = audit;
+  if (!isRepeatable(audit) && derived.revision !== result.revision) return;
   const [earlier, later] = derived.revision <= result.revision ? [derived, result] : [result, derived];
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk });
   if (derived.revision !== result.revision)
@@ -162,7 +167,8 @@ async function compareDerived(derived: PlacedState, name: string, audit: AuditCa
       kind: 'history',
       message: `${name} with the WAL leads to other records of ${plural(conflicts.size, 'key')}`,
     });
-  if (!(await hasSameAccess(derived, audit))) reportAccess(`${name} with the WAL`, audit);
+  if (isRepeatable(audit) && !(await hasSameAccess(derived, audit)))
+    reportAccess(`${name} with the WAL`, audit);
 }
 
 function reportAccess(name: string, { losses }: AuditCase): void {
@@ -184,16 +190,26 @@ export async function hasSameAccess(
 }
 
 /**
+ * Returns whether a replay repeats all that etcd did. etcd 3.4 applies changes of leases, users and roles again after a
+ * restart, so only its keys are compared, and only if the replay reaches the same revision.
+ */
+const isRepeatable = ({ result }: AuditCase): boolean => schemaTraitsOf(result.schema).keepsBucketsCurrent;
+
+/** Like {@link replayFrom}, but returns undefined unless all rows can be compared. */
+export const deriveFrom: typeof replayFrom = async (state, audit, range) =>
+  isRepeatable(audit) ? await replayFrom(state, audit, range) : undefined;
+
+/**
  * Applies the entries from `after` up to the result to another state. Returns undefined if some are missing, or if their
  * outcome is not certain. With `skipsKeys`, memory does not grow with the WAL.
  */
-export async function deriveFrom(
+async function replayFrom(
   state: PlacedState,
   audit: AuditCase,
   { after, skipsKeys }: { after: number; skipsKeys?: boolean },
 ): Promise<PlacedState | undefined> {
   const links = linkEntries(after, audit.result, audit);
-  if (!links?.length || !schemaTraitsOf(audit.result.schema).keepsBucketsCurrent) return undefined;
+  if (!links?.length) return undefined;
   if (links.some(({ owner }) => owner.wal.lastForcedIndex > after)) return undefined;
   const rows = new Overlay(state.rows);
   rows.put('meta', Buffer.from('consistent_index'), encodeIndex(after));

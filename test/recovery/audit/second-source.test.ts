@@ -13,7 +13,7 @@ import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
-import { sealed, text } from '../../store/database-builder.ts';
+import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -49,6 +49,23 @@ describe('for a wrong version of a key below the compaction, beside a purged WAL
     });
   }
 });
+
+for (const version of ['3.4.0', '3.6.0'])
+  test(`names a key of a backup that a member of etcd ${version} has lost below its compaction`, async (t) => {
+    const member = await SimulatedMember.start(t, MEMBER, version);
+    const backup = join(scratch(t), 'backup.db');
+    member.apply(put('lost'), ...puts(10));
+    const firstIndex = member.lastIndex - 3;
+    writeFileSync(backup, backupOf(await member.commit()));
+    member.apply(put('a'), put('b'), compact(member.revision + 2), put('c'));
+    const sound = await member.directory({ firstIndex });
+    member.backend.delete('key', encodeRevision(2, 0));
+    await member.commit();
+    member.apply(put('one more', 'commit'));
+    const damaged = await recover([await member.directory({ firstIndex }), backup], {}, plainContext());
+    assert.deepEqual((await recover([sound, backup], {}, plainContext())).losses, []);
+    assert.match(damaged.losses.map(({ message }) => message).join(), /leads to other records of 1 key/);
+  });
 
 /** Restores a database with the same ids each time, and applies the requests. Returns the directory and its backup. */
 async function restoredWith(
