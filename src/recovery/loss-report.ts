@@ -70,7 +70,11 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   }
   for (const { name, damage } of salvaged ? databases : [])
     if (name === base.path && damage?.code === 'agreement.state' && damage.where?.key !== undefined)
-      losses.push({ kind: 'compacted-keys', message: `${name} contradicts its WAL: ${damage.message}` });
+      losses.push({
+        kind: 'compacted-keys',
+        message: `any key from before the last compaction may be missing: ${name} contradicts its WAL: ${damage.message}`,
+        revisions: [{ first: 1, last: Math.max(1, base.compactRevision) }],
+      });
     else if (name === base.path && damage?.code === 'agreement.state')
       losses.push({
         kind: 'bucket',
