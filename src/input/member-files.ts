@@ -2,7 +2,7 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { BadSectors } from '../bytes/disk/bad-sectors.ts';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
-import { openFile, readAt } from '../bytes/disk/source.ts';
+import { MemorySource, openFile, readAt } from '../bytes/disk/source.ts';
 import { latin1 } from '../bytes/memory/order.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import {
@@ -51,7 +51,10 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
     return { databases: name || isSnap ? [] : [path], segments, walDir: path, snapDir: undefined };
   }
   const { walDir, memberDir, database } = input.walFiles;
-  const segments = isThere(walDir) ? listSegments(walDir).segments : [];
+  // A link without a target counts as an empty segment, so that the others are still read.
+  const segments = (isThere(walDir) ? listSegments(walDir).segments : []).map((one) =>
+    isFile(one.path) ? one : { ...one, open: () => new MemorySource(new Uint8Array(), one.path) },
+  );
   if (memberDir === undefined) return { databases: [], segments, walDir, snapDir: undefined };
   if (database !== undefined) assertNotV2Backup(database, input.name);
   const snapDir = join(memberDir, SNAP_DIRECTORY);

@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -214,4 +215,14 @@ test('does not take a missing segment for a sign of a restore', async (t) => {
   rmSync(join(walDir, readdirSync(walDir).sort()[1]!));
   const { losses } = await recover([walDir], {}, plainContext());
   assert.doesNotMatch(losses.map(({ message }) => message).join(), /restored/);
+});
+
+test('reads the other segments if the last one is a link without a target', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(30));
+  const dataDir = await member.directory();
+  const name = formatSegmentName({ sequence: 1, index: member.lastIndex + 1 });
+  symlinkSync('nowhere', join(walPath(dataDir), name));
+  const { verdict, revision } = await recover([dataDir], {}, plainContext());
+  assert.deepEqual([verdict, revision], ['PARTIAL', member.revision]);
 });
