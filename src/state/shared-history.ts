@@ -27,14 +27,22 @@ const SEARCHED_REVISIONS = 100;
 export function compareWals(a: EffectiveWal, b: EffectiveWal): Relation {
   const unverified = [...a.unverifiedIndexes, ...b.unverifiedIndexes];
   const relations = a.spans().flatMap((x) => b.spans().map((y) => compareSpans(x, y, unverified)));
-  return relations.includes('different') ? 'different' : relations.includes('same') ? 'same' : 'unknown';
+  if (relations.includes('different')) return 'different';
+  return relations.includes('same') || continues(a, b) || continues(b, a) ? 'same' : 'unknown';
+}
+
+/** Returns whether the CRC chain leads from a segment of one WAL to one of the other, as for segments that were passed one by one. */
+function continues(later: EffectiveWal, earlier: EffectiveWal): boolean {
+  const starts = new Set(later.spans().map(({ firstIndex }) => firstIndex));
+  if (!earlier.spans().some(({ lastIndex }) => starts.has(lastIndex + 1))) return false;
+  const ends = new Set(earlier.reader.summaries.map(({ crcs }) => crcs.end));
+  return later.reader.summaries.some(({ crcs }) => crcs.start !== 0 && ends.has(crcs.start));
 }
 
 function compareSpans(a: EntrySpan, b: EntrySpan, unverified: readonly number[]): Relation {
   const first = Math.max(a.firstIndex, b.firstIndex);
   let last = Math.min(a.lastIndex, b.lastIndex);
-  // Segments that were passed one by one follow each other exactly.
-  if (last < first) return last + 1 === first ? 'same' : 'unknown';
+  if (last < first) return 'unknown';
   for (; last >= first && a.termAt(last) !== b.termAt(last); last--)
     if (last <= Math.min(a.commit, b.commit) && !unverified.includes(last)) return 'different';
   const range = { after: Math.max(first - 1, last - COMPARED_ENTRIES), upTo: last };

@@ -74,6 +74,8 @@ export interface SegmentSummary {
   readBytes: number;
   recordCount: number;
   end: SegmentEnd;
+  /** The CRC that the segment continues, and the one that the next must continue. Each is 0 if it is unknown. */
+  crcs: { start: number; end: number };
 }
 
 /** A frame that a search has found. It may lie inside a value, because any client can store bytes like a record. */
@@ -225,6 +227,7 @@ export class WalReader {
         continue;
       }
       tally.recordCount++;
+      if (record.offset === 0 && record.type === RECORD_TYPE.crc) tally.startCrc = record.crc;
       isVerified = record.isVerified;
       if (tally.isCut && !record.fault && readsPastTear) this.#resume(tally);
       if (this.#options.hasRecords) {
@@ -269,10 +272,11 @@ export class WalReader {
     const { sizeBytes, recordCount, skippedBytes, intactAfter, broken } = tally;
     const end = broken?.end ?? reader.end!;
     const readBytes = reader.offset - skippedBytes;
-    this.summaries.push({ path: this.#path, sizeBytes, readBytes, recordCount, end });
+    const crcs = { start: tally.startCrc, end: isBrokenEnd(reader.end!) ? 0 : reader.crc };
+    this.summaries.push({ path: this.#path, sizeBytes, readBytes, recordCount, end, crcs });
     if (isLast) this.end = { ...end, file: this.#path, crc: broken?.crc ?? reader.crc, intactAfter };
     if (tally.isCut) this.#reportTorn(end, intactAfter);
-    return isBrokenEnd(reader.end!) ? 0 : reader.crc;
+    return crcs.end;
   }
 
   /** Reports a torn last write, which is normal after a crash. Data is lost only if intact records follow. */

@@ -5,6 +5,8 @@ import type { SegmentEnd } from './segment.ts';
 export class SegmentTally {
   readonly sizeBytes: number;
   recordCount = 0;
+  /** The CRC in the first record, or 0. */
+  startCrc = 0;
   skippedBytes = 0;
   intactAfter = 0;
   /** Whether a server would stop here and truncate the rest. */

@@ -138,7 +138,7 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
         : isOwn
           ? !isForeign
           : (revision === EMPTY_STORE_REVISION && !isForeign) ||
-            leadsTo(wal, lastWrites, source) ||
+            (wal.termAt(source.index) !== undefined && leadsTo(wal, lastWrites, source)) ||
             (!isForeign && beginsAfterWrites(wal, source));
     if (isTied && !startsHistory(witness?.origin)) ownWals.add(one);
     const termLoss = isOwn ? findTermConflict(source, one) : undefined;
