@@ -30,6 +30,8 @@ import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recove
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { compareVersions, knownVersion } from '../store/versions.ts';
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
@@ -225,10 +227,6 @@ export async function openRecovery(
       mentioned.includes(name) ? [] : `${name} is damaged: ${damage}`,
     );
     const schema = schemaOfView(plan.rows, base.path, () => {});
-    const isCorrupt = schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt);
-    const alarmWarnings = isCorrupt
-      ? ['alarm CORRUPT is active in the result, so restore needs --accept-loss']
-      : [];
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
       laterPaths: recoveryInputs.namesBeyond(revision),
@@ -244,7 +242,7 @@ export async function openRecovery(
       origin: plan.origin,
       losses,
       affected: groupByUncertainty(affectedKeys()),
-      warnings: [...skipped, ...unreadable, ...plan.warnings, ...unmentioned, ...alarmWarnings],
+      warnings: [...skipped, ...unreadable, ...plan.warnings, ...unmentioned, ...restoreWarningsOf(schema)],
       backup: undefined,
       tookMs: 0,
     };
@@ -270,6 +268,19 @@ export async function openRecovery(
     failed.assertUnchanged();
     throw error;
   }
+}
+
+/** Returns a sentence for each flag that the restore of a result needs. */
+function restoreWarningsOf({ alarms, clusterVersion, storageVersion }: SchemaState): string[] {
+  const warnings: string[] = [];
+  if (alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
+    warnings.push('alarm CORRUPT is active in the result, so restore needs --accept-loss');
+  const [cluster, storage] = [clusterVersion, storageVersion].map((one) => knownVersion(one ?? ''));
+  if (cluster && storage && compareVersions(cluster, storage) < 0)
+    warnings.push(
+      `the cluster was downgraded from etcd ${storage}, so restore needs --target-version ${cluster}`,
+    );
+  return warnings;
 }
 
 /** Throws `mvcc.future` if the inputs are whole, and end before the point that `until` names. */

@@ -120,6 +120,10 @@ async function candidateOf(
 ): Promise<BaseCandidate> {
   const { revision, compactRevision } = tree;
   const isRestoredFrom = await isRestoreSource(database, tree, readable);
+  const mayReplaceTail =
+    !isRestoredFrom && !database.member && tree === database.live && endsInTail(tree, readable.wals);
+  if (mayReplaceTail && (await database.check(readable.pacer)) && database.digest === 'good')
+    await findWalContradiction(database, tree, readable);
   const point = isRestoredFrom
     ? { index: 0, term: undefined }
     : { index: tree.index!, term: termOf(database, tree, readable.wals) };
@@ -137,7 +141,7 @@ async function candidateOf(
     if (isReapplied && (await hasCertainOutcome(readable))) return undefined;
     const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
     if (isRestoredFrom) return asRestored(base);
-    return database.precedesRestore ? { ...base, point: undefined } : base;
+    return database.isOffWal ? { ...base, point: { ...point, term: nextTerm(readable.wals) } } : base;
   };
   const ownWal = tree === database.live ? database.member?.wal?.wal : undefined;
   return {
@@ -159,7 +163,7 @@ async function hasCertainOutcome({ wals, wal, version, pacer }: ReadableInputs):
 
 /** Returns the term of a tree's last entry. If the WAL of its directory leads to it, that term has a checksum. */
 function termOf(
-  { member }: InputDatabase,
+  { member, isOffWal }: InputDatabase,
   { schema: { term }, index = 0, source, revision }: StateTree,
   wals: readonly InputWal[],
 ): number | undefined {
@@ -170,11 +174,18 @@ function termOf(
     // etcd 3.4 stores no term. Only a later leader can have applied other entries than those of an uncommitted tail.
     const mayBeReplaced = ({ wal }: InputWal): boolean => wal.commit < index && !isOn(wal);
     const isLater = !own && lastWrites.length > 0 && wals.length > 0 && wals.every(mayBeReplaced);
-    return isLater ? Math.max(...wals.map(({ wal }) => wal.reader.lastTerm)) + 1 : undefined;
+    return isLater || isOffWal ? nextTerm(wals) : undefined;
   }
   if (!own || (own.termAt(index) ?? term) === term || index <= own.lastForcedIndex) return term;
   return isOn(own) ? own.termAt(index) : term;
 }
+
+const nextTerm = (wals: readonly InputWal[]): number =>
+  Math.max(...wals.map(({ wal }) => wal.reader.lastTerm)) + 1;
+
+/** Returns whether a tree without a term ends at an index that no WAL has committed. */
+const endsInTail = ({ schema, index = 0 }: StateTree, wals: readonly InputWal[]): boolean =>
+  schema.term === undefined && wals.length > 0 && wals.every(({ wal }) => wal.commit < index);
 
 function once<T>(run: () => Promise<T>): () => Promise<T> {
   let result: Promise<T> | undefined;
@@ -249,9 +260,9 @@ async function findWalContradiction(
     if (!wal?.spans().slice(-1).every(isCertainSpan)) continue;
     const subject = { file: database.name, rows: new BoltView(source), schema, wal, pacer };
     await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
-    database.precedesRestore =
-      findings.length > 0 && database.digest === 'good' && (await precedesRestore(subject));
-    if (database.precedesRestore) return undefined;
+    const isDoubted = findings.length > 0 && database.digest === 'good';
+    database.isOffWal = isDoubted && (endsInTail(tree, wals) || (await precedesRestore(subject)));
+    if (database.isOffWal) return undefined;
   }
   for (const { where } of findings) if (where.key !== undefined) database.contradictedKeys.add(where.key);
   const found = findings.find((finding) => affectedBy(finding) === 'base');

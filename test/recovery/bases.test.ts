@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { readMetas } from '../../src/format/bolt/meta.ts';
+import { encodeMember } from '../../src/format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import type { RecoverReport } from '../../src/ops/recover-summary.ts';
 import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { put } from '../store/apply/state-machine.ts';
-import { sealed } from '../store/database-builder.ts';
+import { MEMBER, sealed } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
 import { appendTo, copyFixture } from '../support/member-copy.ts';
 import { liveAt, readLost, versionsIn } from '../support/recovery-truth.ts';
@@ -203,4 +205,33 @@ test('does not take a rollback of the backup before a restore for a later state'
   await restoreSnapshot(backup, { target: { dataDir }, bump: 1000, token: 'same' }, plainContext());
   await plan([backup], { until: { revision: 3 }, output });
   assert.deepEqual((await plan([dataDir, backup, output])).losses, []);
+});
+
+test('prefers a later backup of etcd 3.4 to the tail of a deposed leader', async (t) => {
+  const member = await SimulatedMember.start(t, MEMBER, '3.4.0');
+  const backup = join(scratch(t), 'backup.db');
+  const peer = { ...MEMBER, id: MEMBER.id + 5n, name: 'peer', peerUrls: ['http://peer:2380'] };
+  const addition = confChange.encode({ nodeId: peer.id, context: encodeMember(peer) });
+  member.applier.apply(member.append(addition, ENTRY_TYPE.confChange));
+  member.apply(...puts(10));
+  const [database, commit] = [await member.commit(), member.lastIndex];
+  member.misapply(put('abandoned'), { authRoleAdd: { name: 'later' } });
+  writeFileSync(backup, sealed(await member.commit()));
+  member.append(put('abandoned too'));
+  for (const keepsTail of [false, true]) {
+    const { base, replay } = await plan([await member.directory({ database, commit }), backup], {
+      keepsTail,
+    });
+    assert.deepEqual([base.path, replay], [backup, undefined]);
+  }
+});
+
+test('names the version for a restore if the WAL has downgraded the cluster', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(3));
+  const database = await member.commit();
+  member.append({ downgradeInfoSet: { enabled: true, ver: '3.5.0' } });
+  member.append({ clusterVersionSet: { ver: '3.5.0' } });
+  const { warnings } = await plan([await member.directory({ database })]);
+  assert.match(warnings.join(), /restore needs --target-version 3.5/);
 });

@@ -58,6 +58,8 @@ export class SimulatedMember {
   readonly #folder: string;
   readonly #id: bigint;
   #directoryCount = 0;
+  /** The rows of bucket `meta` that this version of etcd does not store. */
+  #absentRows: string[] = [];
 
   private constructor(folder: string, backend: BoltBackend, keys: MvccStore, id: bigint) {
     this.#folder = folder;
@@ -70,6 +72,7 @@ export class SimulatedMember {
   /** Starts a cluster of one member. The first request becomes entry 3. */
   static async start(t: Scope, member = MEMBER, version = '3.6.0'): Promise<SimulatedMember> {
     const started = await SimulatedMember.open(t, member.id);
+    if (version === '3.4.0') started.#absentRows = ['storageVersion', 'term', 'confState'];
     const addition = confChange.encode({ nodeId: member.id, context: encodeMember(member) });
     started.applier.apply(started.append(addition, ENTRY_TYPE.confChange));
     started.apply({ clusterVersionSet: { ver: version } });
@@ -116,6 +119,7 @@ export class SimulatedMember {
 
   /** Commits, and returns the content of the database file. */
   async commit(): Promise<Buffer> {
+    for (const name of this.#absentRows) this.backend.delete('meta', text(name));
     await this.backend.commit();
     return readFileSync(join(this.#folder, 'db')).subarray(0, this.backend.sizeBytes);
   }

@@ -46,8 +46,8 @@ export class InputDatabase {
   damage: ToolError | undefined;
   /** The `latin1` keys in which a tree contradicts a WAL or itself. */
   readonly contradictedKeys = new Set<string>();
-  /** Whether it is a backup from before a restore, whose WAL has used its last index and term again. */
-  precedesRestore = false;
+  /** Whether it is a backup whose last entry only seems to be in a WAL: a restore or a later leader has used the index again. */
+  isOffWal = false;
   /** Offset to which a lost meta page was written, possibly into a value. It is set by {@link check}. */
   misplacedMeta: number | undefined;
   /** Set if `edit` or `recover` wrote the file. */
@@ -217,7 +217,7 @@ export class InputDatabase {
     if (this.digest !== 'good') return;
     this.damage = undefined;
     this.contradictedKeys.clear();
-    this.precedesRestore = false;
+    this.isOffWal = false;
   }
 
   /** Returns the records that the check has collected from `tree`, at most once. */

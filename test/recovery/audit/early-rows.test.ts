@@ -33,7 +33,6 @@ async function startWith(t: TestContext, requests: Request[]): Promise<Simulated
 
 /** Returns a directory whose consistent index is that of the last change of keys. */
 async function stop(member: SimulatedMember, index: number, firstIndex = 1): Promise<string> {
-  for (const name of ['storageVersion', 'term', 'confState']) member.backend.delete('meta', text(name));
   member.backend.put('meta', text('consistent_index'), encodeIndex(index));
   return await member.directory({ firstIndex });
 }
