@@ -180,6 +180,11 @@ export class Contents {
     return [...this.#names].some((name) => /\.(?:crt|key|pem)$/.test(name));
   }
 
+  /** Whether any file is data of etcd by its name or content, or is an archive. */
+  get hasData(): boolean {
+    return [...this.#found.values()].some((meaning) => meaning !== 'other');
+  }
+
   /** Whether the requested path has selected no file. */
   get isEmpty(): boolean {
     return this.#names.size === 0;

@@ -18,7 +18,6 @@ import {
 } from '../errors.ts';
 import type { ArchiveUsage } from '../format/archive/archive.ts';
 import { ChunkReader } from '../format/archive/chunk-reader.ts';
-import { containerOfStart } from '../format/archive/container.ts';
 import { type ArchiveLimits, readParts, type ReadPartsOptions } from '../format/archive/reader.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { emptyFile } from '../store/database.ts';
@@ -26,7 +25,7 @@ import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
-import { HEAD_SIZE, isDatabase } from './file-type.ts';
+import { HEAD_SIZE } from './file-type.ts';
 import { childOf } from './folder-entry.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { isNamedAsBackup, parseGardenerName } from './layouts.ts';
@@ -165,12 +164,14 @@ async function unpackSelection(
   };
 }
 
-/** Returns whether an archive has a database or a further archive, or is too damaged to show that it has none. */
+/** Returns whether an archive has data of etcd or a further archive, or is too damaged to show that it has none. */
 async function mayHoldDatabase(path: string, options: Omit<ReadPartsOptions, 'report'>): Promise<boolean> {
   try {
     for await (const { name, chunks } of readParts(path, { ...options, report() {} })) {
       const head = await new ChunkReader(chunks).peek(HEAD_SIZE);
-      if (isDatabase(head) || containerOfStart(head) || name.endsWith('.db')) return true;
+      const inner = new Contents({ inner: '' });
+      inner.add(name, head);
+      if (inner.hasData) return true;
     }
     return false;
   } catch (error) {

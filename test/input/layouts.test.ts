@@ -193,6 +193,12 @@ test('does not pass over an empty backup beside a packed one in an archive', asy
   assert.equal(await outcomeOf({ 'etcd-snapshot-a-1772442002.zip': Buffer.alloc(0) }), 'failed');
 });
 
+test('does not pass over deltas in an archive beside a backup', async (t) => {
+  const deltas = tarOf({ 'Incr-00000011-00000012-1772442000': Buffer.from('[]') });
+  const folder = writeFiles(scratch(t), { 'a.tar': tarOf({ 'backup.db': BACKUP, 'deltas.tar': deltas }) });
+  assert.equal((await verifyAll([folder])).outcome, 'failed');
+});
+
 test('does not take text for zlib', async (t) => {
   const folder = writeFiles(scratch(t), { formula: Buffer.from('x^2 + y^2 = 1\n') });
   assert.equal((await verifyAll([folder])).counts.unchecked, 1);
