@@ -107,6 +107,15 @@ for (const difference of [{ hash: 2 }, { revision: 4 }, { revision: 6 }])
     assert.match(warnings.join(), /has other data than most members/);
   });
 
+test('takes the later of two members that differ, and warns', async (t) => {
+  const [first, later] = await Promise.all(
+    [{ revision: 4 }, { memberId: 2n }].map((over) => startBackupSource(t, over)),
+  );
+  const { endpoint, warnings } = await run(first!, scratch(t), { fallbacks: [later!.endpoint] });
+  assert.equal(endpoint, later!.endpoint);
+  assert.match(warnings.join(), /no majority shows which is right/);
+});
+
 test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
   const [wiped, old] = [
     await startBackupSource(t, { clusterId: 8n, revision: 3 }),

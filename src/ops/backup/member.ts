@@ -6,8 +6,6 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
-/** Two members that differ do not show which one is right. */
-const MAJORITY_MEMBERS_MIN = 3;
 
 export interface HealthyMember {
   endpoint: string;
@@ -94,11 +92,14 @@ export async function chooseMembers(
     errors.push(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
-  if (new Set(members.map(({ memberId }) => memberId)).size < MAJORITY_MEMBERS_MIN)
-    return { members, errors };
-  const ranked = await rankByAgreement(server, members, signal);
+  if (new Set(members.map(({ memberId }) => memberId)).size <= 1) return { members, errors };
+  const { ranked, rivals } = await rankByAgreement(server, members, signal);
   for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
+  for (const { endpoint } of rivals) {
+    const message = `${endpoint} has other data than ${ranked[0]!.endpoint}, and no majority shows which is right`;
+    errors.push(new ToolError('backup.unhealthy', message));
+  }
   return { members: ranked, errors };
 }
 
@@ -118,12 +119,15 @@ function compareSamples(a: Sample, b: Sample): 'same' | 'different' | 'unknown' 
   return a.hashed.hash === b.hashed.hash ? 'same' : 'different';
 }
 
-/** Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. */
+/**
+ * Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. `rivals` are
+ * the remaining members that differ from the first.
+ */
 async function rankByAgreement(
   server: EndpointOptions,
   members: HealthyMember[],
   signal: AbortSignal | undefined,
-): Promise<HealthyMember[]> {
+): Promise<Record<'ranked' | 'rivals', HealthyMember[]>> {
   const commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
   const sampleOf = async (member: HealthyMember): Promise<Sample> => {
     const sample: Sample = { member, revision: undefined, hashed: undefined };
@@ -141,12 +145,13 @@ async function rankByAgreement(
     distinct.filter(
       (one) => one.member.memberId !== own.member.memberId && compareSamples(own, one) === wanted,
     ).length;
-  const kept = samples.filter((one) => countOf(one, 'different') <= distinct.length / 2);
-  if (kept.length === 0) return members;
-  return kept
-    .sort(
-      (a, b) =>
-        Number(a.member.isCorrupt) - Number(b.member.isCorrupt) || countOf(b, 'same') - countOf(a, 'same'),
-    )
-    .map(({ member }) => member);
+  const supported = samples.filter((one) => countOf(one, 'different') <= distinct.length / 2);
+  const kept = (supported.length > 0 ? supported : samples).toSorted(
+    (a, b) =>
+      Number(a.member.isCorrupt) - Number(b.member.isCorrupt) ||
+      countOf(b, 'same') - countOf(a, 'same') ||
+      (compareSamples(a, b) === 'different' ? b.member.revision - a.member.revision : 0),
+  );
+  const rivals = kept.filter((one) => compareSamples(one, kept[0]!) === 'different');
+  return { ranked: kept.map(({ member }) => member), rivals: rivals.map(({ member }) => member) };
 }
