@@ -174,7 +174,7 @@ function findLaterUnused({ witnesses, result }: AuditCase): string[] {
   const isRenumbered = witnesses.wals.some(({ wal }) => wal.isRestored);
   return [...witnesses.unused].flatMap(([path, { revision, index }]) => {
     if (revision > result.revision) return `${path} reaches revision ${revision}, and is not an input`;
-    const hasLaterEntry = revision === result.revision && index > result.index && !isRenumbered;
+    const hasLaterEntry = index > result.index && !isRenumbered;
     return hasLaterEntry ? `${path} reaches entry ${index}, and is not an input` : [];
   });
 }

@@ -92,8 +92,10 @@ export class Witnesses implements Disposable {
         inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
       for (const path of sorted.flatMap(listUnusedData)) {
         if (holdsInput(path)) continue;
-        if (isFile(path)) witnesses.unused.set(path, await readPosition(path, pacer));
-        if (!holdsDatabase(path))
+        using file = isFile(path) ? new FileSource(path) : undefined;
+        const found = file && (await examineDatabase(file, undefined, pacer));
+        if (found) witnesses.unused.set(path, { index: found.index, revision: found.revision });
+        if (!holdsDatabase(path) || found!.isOpen)
           witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
       }
       return witnesses;
@@ -141,16 +143,6 @@ export class Witnesses implements Disposable {
       });
     }
   }
-}
-
-/** Returns the position of a database. Its pages are scanned if it is damaged, or is an unfinished copy. */
-async function readPosition(path: string, pacer: Pacer): Promise<LastPosition> {
-  using file = new FileSource(path);
-  const source = new BadSectors().wrap(file);
-  const index = orUndefined(() => schemaOfBolt(new BoltFile(source)).consistentIndex);
-  const revision = orUndefined(() => newestRevision(new BoltFile(source)));
-  if (index !== undefined && revision !== undefined) return { index, revision };
-  return await scanLastPosition({ source, pageSize: guessPageSize(source), pacer });
 }
 
 async function examineDatabase(

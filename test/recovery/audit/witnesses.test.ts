@@ -76,6 +76,15 @@ test('doubts a member beside a later copy without meta pages', async (t) => {
   await assertDoubted(/db.bak reaches revision 102/, dataDir);
 });
 
+test('is not COMPLETE beside a later copy that is cut off anywhere', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  const bytes = readFileSync(databasePath(later));
+  for (let size = 4096; size < bytes.length; size += 4096) {
+    writeFileSync(join(dataDir, 'snapshot.db'), bytes.subarray(0, size));
+    assert.notEqual((await plan(dataDir)).verdict, 'COMPLETE', `${size} bytes`);
+  }
+});
+
 test('doubts a member whose preallocated file is a segment', async (t) => {
   const [dataDir, later] = await directories(t, put('later'));
   copyFileSync(join(walPath(later), SEGMENT_0), join(walPath(dataDir), '1.tmp'));
