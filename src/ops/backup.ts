@@ -177,11 +177,11 @@ async function fetchFrom(
   { disk, signal, progress }: Context,
 ): Promise<Fetched> {
   const { endpoint } = server;
-  const { clusterId, memberId } = member;
+  const { clusterId } = member;
   const timeMs = Date.now();
   const pacer = new Pacer({ signal, progress: progress?.('fetching') });
   const { sizeBytes } = await createFile(disk, path, (file) =>
-    receiveBackup({ ...server, memberId }, outputTo(file), pacer, signal),
+    receiveBackup({ ...server, clusterId }, outputTo(file), pacer, signal),
   ).catch((error: unknown) => {
     if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
     throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, {

@@ -107,6 +107,18 @@ for (const difference of [{ hash: 2 }, { revision: 4 }, { revision: 6 }])
     assert.match(warnings.join(), /has other data than most members/);
   });
 
+for (const [id, code] of [
+  ['memberId', undefined],
+  ['clusterId', 'backup.unhealthy'],
+] as const)
+  test(`${code ? 'refuses' : 'accepts'} a load balancer whose answers differ in ${id}`, async (t) => {
+    const source = await startBackupSource(t);
+    let lastId = 0n;
+    Object.defineProperty(source, id, { get: () => ++lastId });
+    const running = run(source, scratch(t));
+    await (code ? assert.rejects(running, { code }) : assert.doesNotReject(running));
+  });
+
 test('takes the later of two members that differ, and warns', async (t) => {
   const [first, later] = await Promise.all(
     [{ revision: 4 }, { memberId: 2n }].map((over) => startBackupSource(t, over)),

@@ -57,7 +57,6 @@ function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): 
 /** The errors after which another member may succeed. */
 const MEMBER_FAILURES: readonly ErrorCode[] = [
   'rpc.status',
-  'bundle.member',
   'backup.unhealthy',
   'backup.short',
   'backup.digest',
