@@ -22,7 +22,7 @@ export interface BackupLayout {
   };
 }
 
-const GARDENER_NAME = /^(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
+const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 const DATE_AND_TIME =
   /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:([+-]\d\d)[:-](\d\d)(?!\d))?/g;
 const KUBESPRAY_BACKUP = 'snapshot.db';
@@ -139,7 +139,7 @@ export function isBackupEntry(path: string): boolean {
 
 export interface GardenerName {
   isFull: boolean;
-  /** Whether the suffix is that of an unfinished copy, such as `.tmp`. */
+  /** Whether the name is that of an unfinished copy: it has a suffix such as `.tmp`, or the leading dot of rsync. */
   isTemporary: boolean;
   /** The first revision in a delta. */
   firstRevision: number;
@@ -155,7 +155,7 @@ export function parseGardenerName(name: string): GardenerName | undefined {
   if (kind === undefined || isNamedAsText(name)) return undefined;
   return {
     isFull: kind === 'Full',
-    isTemporary: TEMPORARY_NAME.test(name),
+    isTemporary: TEMPORARY_NAME.test(name) || name.startsWith('.'),
     firstRevision: Number(first),
     revision: Number(revision),
     timeMs: Number(seconds) * 1000,

@@ -106,7 +106,7 @@ export async function recover(
 
 /** Throws `delta.alone` if the audit would have to place a state without a raft index. */
 function assertPlaceable(inputs: RecoveryInputs, { until }: RecoverOptions): void {
-  const databases = [...inputs.databases, ...inputs.derived];
+  const databases = [...inputs.databases, ...inputs.derived].filter(({ file }) => file.size > 0);
   for (const { name, origin } of databases) {
     const other =
       inputs.wals[0]?.path ?? databases.find((one) => !isDeepStrictEqual(one.origin, origin))?.name;

@@ -14,6 +14,8 @@ export interface GardenerFiles {
   deltas: GardenerFile[];
   /** Temporary files and folders of chunks that are newer than all files. Their upload has failed, or is still running. */
   unfinished: GardenerFile[];
+  /** The older ones. They still show which revisions the cluster had at their time. */
+  abandoned: GardenerFile[];
 }
 
 /** Sorts the entries that have a name of gardener by their kind. */
@@ -30,13 +32,15 @@ export function gardenerFilesOf(folder: string, entries: readonly FolderEntry[])
     fulls: files.filter(({ isFull }) => isFull),
     deltas: files.filter(({ isFull }) => !isFull),
     unfinished: named.filter(({ timeMs }) => timeMs > lastMs),
+    abandoned: named.filter((one) => (one.isDirectory || one.isTemporary) && one.timeMs <= lastMs),
   };
 }
 
 /** Returns the files of gardener in a folder, or undefined if it has none. */
 export function gardenerPartsOf({ path, entries, isMember }: Folder): GardenerFile[] | undefined {
-  const { fulls, deltas, unfinished } = gardenerFilesOf(path, entries);
-  return fulls.length + deltas.length > 0 && !isMember ? [...fulls, ...deltas, ...unfinished] : undefined;
+  const { fulls, deltas, unfinished, abandoned } = gardenerFilesOf(path, entries);
+  const parts = [...fulls, ...deltas, ...unfinished, ...abandoned];
+  return fulls.length + deltas.length > 0 && !isMember ? parts : undefined;
 }
 
 /** The point to stop at. A field is infinite if it is not set. */
@@ -71,7 +75,7 @@ export function fullsToTry(
 export function deltasAfter(
   full: GardenerFile,
   { baseRevision: revision, compactRevision }: { baseRevision: number; compactRevision: number },
-  { fulls, deltas }: GardenerFiles,
+  { fulls, deltas, abandoned }: GardenerFiles,
 ): GardenerFile[] {
   const nextMs = fulls.find(({ timeMs }) => timeMs > full.timeMs)?.timeMs ?? Infinity;
   const inOrder = (files: readonly GardenerFile[]): GardenerFile[] =>
@@ -83,7 +87,8 @@ export function deltasAfter(
   const hasGoneDown = fulls.some((one) => one.timeMs < full.timeMs && one.revision > revision);
   if (earlier.length === 0 || compactRevision !== revision || hasGoneDown) return inOrder(later);
   // Only its first new delta tells the result of a compaction job from that of a restore.
-  const [first] = inOrder(later).filter((delta) => delta.revision > revision);
+  const lost = abandoned.filter(({ isFull, timeMs }) => !isFull && timeMs >= full.timeMs);
+  const [first] = inOrder([...later, ...lost]).filter((delta) => delta.revision > revision);
   if (first && first.timeMs > nextMs) return [];
   return inOrder(first && first.firstRevision > revision + 1 ? [...earlier, ...later] : later);
 }

@@ -13,8 +13,10 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, findingOf, ToolError } from '../../errors.ts';
 import { readParts } from '../../format/archive/reader.ts';
 import { assertDeltaDigest, type DeltaEvent, deltaRevisions } from '../../format/backup/delta.ts';
+import { BoltFile } from '../../format/bolt/file.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
+import { newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { boltTarget, createFile } from '../../store/new-file.ts';
 import { rewrite, viewSource } from '../../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
@@ -208,7 +210,7 @@ class Merge {
     );
     const losses = [
       ...fullDamage,
-      ...this.#lostEnd(file, revision),
+      ...this.#lostEnd(file, revision, await this.#furthestFile(revision)),
       ...this.#lostUpload(history),
       ...this.#wentBack(file, history),
     ];
@@ -335,10 +337,23 @@ class Merge {
     yield* deltaRevisions(content, path, signal);
   }
 
-  /** Reports if the names of the files promise a later revision, within the limit. Returns the sentences. */
-  #lostEnd(full: GardenerFile, revision: number): string[] {
-    const conflicts = this.#conflict === undefined ? [] : [this.#conflict];
+  /** Returns the file with the highest revision within the limit. The next full backup is opened, because its name can be too low. */
+  async #furthestFile(revision: number): Promise<GardenerFile> {
     const furthest = furthestFile(this.#files, this.#limit.timeMs);
+    const next = this.#files.fulls.find(({ timeMs }) => timeMs > this.#limit.timeMs);
+    if (!next || this.#nextMs !== undefined || furthest.revision > revision) return furthest;
+    try {
+      using database = openDatabase((await this.#job.open(next.path)).path);
+      return { ...next, revision: newestRevision(new BoltFile(database.source)) };
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      return furthest;
+    }
+  }
+
+  /** Reports if a file has a later revision, within the limit. Returns the sentences. */
+  #lostEnd(full: GardenerFile, revision: number, furthest: GardenerFile): string[] {
+    const conflicts = this.#conflict === undefined ? [] : [this.#conflict];
     if (this.#nextMs !== undefined || Math.min(furthest.revision, this.#limit.revision) <= revision)
       return conflicts;
     const reason =
@@ -368,7 +383,9 @@ class Merge {
   /** Reports the newest unfinished upload, unless the result has reached its limit. Returns the sentences. */
   #lostUpload(history: DeltaHistory): string[] {
     const upload = this.#files.unfinished.at(-1);
-    if (!upload || upload.revision === history.revision || this.#isAtLimit(history)) return [];
+    // The name of a full backup can have too low a revision.
+    const isRepeated = upload?.isFull === false && upload.revision === history.revision;
+    if (!upload || isRepeated || this.#isAtLimit(history)) return [];
     const message = `the upload of ${upload.path} has not finished, so the result ends at revision ${history.revision}`;
     // The nightly check must not fail because it runs at the same time as an upload.
     const isRunning = this.#job.checksAllDeltas && Math.abs(Date.now() - upload.timeMs) < UPLOAD_MS_MAX;

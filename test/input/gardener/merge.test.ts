@@ -71,9 +71,11 @@ const folderOf = (t: TestContext, ...files: Files[]): string =>
   writeFiles(scratch(t), Object.assign({}, ...files));
 const at = (revision: number): Until => ({ timeMs: (EPOCH_SECONDS + revision) * 1000 + 500 });
 
+const renamed = (files: Files, from: RegExp, to: string): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, bytes]) => [name.replace(from, to), bytes]));
+
 /** Moves the times in the names forward. */
-const later = (files: Files): Files =>
-  Object.fromEntries(Object.entries(files).map(([name, bytes]) => [name.replace('-17724', '-17725'), bytes]));
+const later = (files: Files): Files => renamed(files, /-17724/, '-17725');
 
 /** Turns each file into the first chunk of its upload. */
 const chunked = (files: Files): Files =>
@@ -92,6 +94,26 @@ const ROWS: readonly Row[] = [
   ['an unfinished last delta', [full(5), delta(6, 7), chunked(delta(8, 9))], 'damage', 'PARTIAL 7'],
   ['an unfinished full backup', [full(5), chunked(full(9))], 'damage', 'PARTIAL 5'],
   ['an unfinished full backup after a restore', [full(5), chunked(later(full(3)))], 'damage', 'PARTIAL 5'],
+  [
+    'an unfinished full backup at the same revision',
+    [full(5), chunked(later(full(5)))],
+    'damage',
+    'PARTIAL 5',
+  ],
+  ['a delta that rsync has not finished', [full(5), renamed(delta(6, 7), /^/, '.')], 'damage', 'PARTIAL 5'],
+  [
+    'an unfinished first delta after a restore',
+    [delta(6, 7), later({ ...compacted(5), ...chunked(delta(6, 7)), ...delta(8, 9) })],
+    'damage',
+    'PARTIAL 5',
+  ],
+  [
+    'a time before a full backup whose name is too low',
+    [full(5), delta(6, 7), later(renamed(full(9), /0009-/, '0007-'))],
+    'good',
+    'PARTIAL 7',
+    at(8),
+  ],
   ['an upload that was repeated', [full(5), chunked(delta(6, 7)), delta(6, 9)], 'good', 'CONSISTENT 9'],
   [
     'a temporary last delta',
@@ -435,4 +457,9 @@ test('reads a delta with any suffix, and names the entries that a restore does n
     7,
   );
   assert.match(notices.join(), /old is not read/);
+});
+
+test('recovers a folder that also has an empty file', async (t) => {
+  const folder = folderOf(t, full(5), delta(6, 7), { stray: Buffer.alloc(0) });
+  assert.equal((await recover([folder], {}, context)).revision, 7);
 });
