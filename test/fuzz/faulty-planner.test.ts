@@ -75,3 +75,9 @@ for (const [number, [name, install]] of Object.entries(FAULTS).entries()) {
     assert.ok(mock.callCount() > 0, 'the faulty code was never reached');
   });
 }
+
+test('ends if the planner does not check a database with a huge revision', async (t) => {
+  FAULTS['checks no database']!(t);
+  for await (const { faults } of runTries(1, 2176, 3413996783))
+    assert.ok(faults.every(({ kind, excuse }) => excuse || !FALSE_SUCCESS.test(kind)));
+});

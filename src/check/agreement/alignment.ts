@@ -165,7 +165,8 @@ function findMatch(
 ): number | undefined {
   const { low, high } = alignment;
   const reach = isClean(alignment) ? high : Math.min(high, low + BACKTRACK_MAX);
-  const last = write.isCertain ? reach : low;
+  // A damaged revision can be so large that adding 1 does not change it.
+  const last = Math.min(write.isCertain ? reach : low, Number.MAX_SAFE_INTEGER);
   for (let revision = Math.max(low, floor + 1); revision <= last; revision++)
     if (canProduce(write.op, revisions.changesAt(revision), 'exact')) return revision;
   return undefined;
