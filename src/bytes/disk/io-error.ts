@@ -38,6 +38,11 @@ const KNOWN: Record<string, { code: ErrorCode; text: string; hint?: string }> = 
 export function ioError(error: unknown, at: { operation: string; path: string }): ToolError {
   if (error instanceof ToolError) return error;
   const system = error as NodeJS.ErrnoException;
+  // The system's message repeats the path too.
+  if (at.path.includes('PRIVATE KEY-----'))
+    return new ToolError('io.not-found', 'a private key was given in place of a path', {
+      hint: 'write the key to a file, and pass the path of that file',
+    });
   const known = KNOWN[system.code ?? ''];
   const text = known?.text ?? system.message ?? String(error);
   const path = withFinalNames(at.path);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { ioError } from '../../../src/bytes/disk/io-error.ts';
 import { ToolError } from '../../../src/errors.ts';
 
@@ -34,4 +35,10 @@ test('passes a ToolError through and keeps other errors as the cause', () => {
   } catch (error) {
     assert.equal(ioError(error, at).code, 'io.not-a-directory');
   }
+});
+
+test('does not repeat a private key that was given as a path', () => {
+  const path = '-----BEGIN EC PRIVATE KEY-----\nsecret\n-----END EC PRIVATE KEY-----';
+  const cause = Object.assign(new RangeError(path), { code: 'ENAMETOOLONG' });
+  assert.doesNotMatch(inspect(ioError(cause, { operation: 'open', path })), /secret/);
 });
