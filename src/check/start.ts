@@ -68,7 +68,7 @@ export async function judgeStart(
     receivedIndex,
     ...(typeof installed === 'object' && { alarms: installed.alarms }),
   };
-  if (own.obstacle === undefined && hasPlaceholderMember(state))
+  if (own.obstacle === undefined && (hasPlaceholderMember(state) || isUnlisted(member, scan)))
     return noStart('etcdutl backup has removed the members, so it needs --force-new-cluster');
   if (own.obstacle === undefined)
     return isOwnerRemoved(scan.wal, state) ? noStart('the member was removed from the cluster') : outcome;
@@ -120,6 +120,15 @@ function fatalAlarm(version: Version, after: number, { wal }: WalScan): string |
     }
   }
   return undefined;
+}
+
+/** Returns whether a database with applied entries lists no member, and nothing else lists the writer of the WAL. */
+function isUnlisted({ schema, log, snaps }: MemberState, { wal }: WalScan): boolean {
+  const id = wal.reader.metadata?.nodeId;
+  if (id === undefined || schema.members.length > 0 || !schema.consistentIndex) return false;
+  const isAdded = log.events.some((event) => event.kind === 'change' && event.change.nodeId === id);
+  const isComplete = snaps.length > 0 || wal.firstIndex <= 1;
+  return isComplete && !isAdded && snaps.every(({ store }) => store?.members.every((one) => one.id !== id));
 }
 
 /** Returns an obstacle if the raft snapshot at `start` lists neither this member nor one that the database knows. */

@@ -1,4 +1,5 @@
 /** Opens a database or a backup for reading. The file is never written or locked. */
+import { isDeepStrictEqual } from 'node:util';
 import { fstatSync } from 'node:fs';
 import { closing } from '../bytes/closing.ts';
 import { FileSource, type Source } from '../bytes/disk/source.ts';
@@ -117,9 +118,14 @@ export function assertHasRoot(source: Source, report: FindingSink): void {
   });
 }
 
+/** The buckets that `etcdctl backup --with-v3` of etcd 3.4 deletes. Damage does not remove exactly these. */
+const MEMBERSHIP_BUCKETS = new Set(['cluster', 'members', 'members_removed']);
+
 /** Reports the missing buckets. A server would create them again, and serve without their content. */
 export function checkBucketsExist(bolt: BoltFile, report: FindingSink): void {
-  for (const bucket of BUCKETS.filter((name) => !bolt.bucket(name))) {
+  const missing = BUCKETS.filter((name) => !bolt.bucket(name));
+  if (isDeepStrictEqual(new Set(missing), MEMBERSHIP_BUCKETS)) return;
+  for (const bucket of missing) {
     report({
       code: 'schema.bucket',
       severity: bucket === 'key' || bucket === 'meta' ? 'fatal' : 'lossy',

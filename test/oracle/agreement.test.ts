@@ -167,17 +167,25 @@ test(
   },
 );
 
-test(
-  'the output of etcdutl backup is undamaged, but cannot start as it is',
-  { skip: skipReason('3.5') },
-  async (t) => {
-    const [dataDir, copy] = [join(scratch(t), 'data'), join(scratch(t), 'copy')];
-    await serve('3.5', { dataDir }, (server) => transact(server, [putOp('k')]));
-    await runTool('3.5', 'etcdutl', ['backup', '--data-dir', dataDir, '--backup-dir', copy]);
-    const { damageCount, starts } = await verify(copy);
-    assert.equal(damageCount, 0);
-    assert.match(starts.find(({ version }) => version === '3.5')!.obstacle!, /needs --force-new-cluster/);
-    const { verdict, revision } = await saveSnapshot({ dataDir: copy, output: `${copy}.db` }, context);
-    assert.deepEqual([verdict, revision], ['CONSISTENT', 2]);
-  },
-);
+for (const [version, tool, flags] of [
+  ['3.5', 'etcdutl', []],
+  ['3.4', 'etcdctl', ['--with-v3']],
+] as const)
+  test(
+    `the output of ${tool} backup is undamaged, but cannot start as it is`,
+    { skip: skipReason(version) },
+    async (t) => {
+      const [dataDir, copy] = [join(scratch(t), 'data'), join(scratch(t), 'copy')];
+      // Without a raft snapshot, etcdctl 3.4 renumbers the entries, and the database is then ahead of its WAL.
+      await serve(version, { dataDir, args: version === '3.4' ? ['--snapshot-count=1'] : [] }, (server) =>
+        transact(server, [putOp('k')]),
+      );
+      const args = ['backup', ...flags, '--data-dir', dataDir, '--backup-dir', copy];
+      await runTool(version, tool, args, { env: { ETCDCTL_API: '2' } });
+      const { damageCount, starts } = await verify(copy);
+      assert.equal(damageCount, 0);
+      assert.match(starts.find((one) => one.version === version)!.obstacle!, /needs --force-new-cluster/);
+      const { verdict, revision } = await saveSnapshot({ dataDir: copy, output: `${copy}.db` }, context);
+      assert.deepEqual([verdict, revision], ['CONSISTENT', 2]);
+    },
+  );
