@@ -213,6 +213,7 @@ class Merge {
       ...this.#lostEnd(file, revision, await this.#furthestFile(revision)),
       ...this.#lostUpload(history),
       ...this.#wentBack(file, history),
+      ...this.#lostRestore(file),
     ];
     const isByTime = this.#limit.timeMs < Infinity;
     if (isByTime) this.#notePoint(revision);
@@ -392,6 +393,24 @@ class Merge {
     const severity = isRunning ? 'note' : 'lossy';
     this.findings.push({ code: 'delta.gap', severity, message, where: { file: upload.path } });
     return isRunning ? [] : [message];
+  }
+
+  /** Reports an unfinished full backup between the applied deltas whose revision has gone down. Returns the sentences. */
+  #lostRestore(full: GardenerFile): string[] {
+    const { abandoned, deltas } = this.#files;
+    const upload = abandoned.find(
+      ({ isFull, timeMs, revision }) =>
+        isFull &&
+        full.timeMs < timeMs &&
+        timeMs <= this.#lastUsedMs &&
+        deltas.some((one) => full.timeMs <= one.timeMs && one.timeMs < timeMs && one.revision > revision),
+    );
+    // gardener's compaction job uploads such a backup too.
+    if (!upload || (this.#job.checksAllDeltas && Math.abs(Date.now() - upload.timeMs) < UPLOAD_MS_MAX))
+      return [];
+    const message = `the unfinished ${upload.path} has a lower revision than a delta before it: the cluster may have been restored`;
+    this.findings.push({ code: 'delta.conflict', severity: 'lossy', message, where: { file: upload.path } });
+    return [message];
   }
 
   #notePoint(revision: number): void {

@@ -114,6 +114,12 @@ const ROWS: readonly Row[] = [
     'PARTIAL 7',
     at(8),
   ],
+  [
+    'an unfinished full backup of a restore between the deltas',
+    [full(3), delta(4, 7), later({ ...chunked(full(5)), ...delta(8, 9) })],
+    'damage',
+    'PARTIAL 9',
+  ],
   ['an upload that was repeated', [full(5), chunked(delta(6, 7)), delta(6, 9)], 'good', 'CONSISTENT 9'],
   [
     'a temporary last delta',
