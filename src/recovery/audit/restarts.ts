@@ -22,6 +22,7 @@ import { lastWritesOf, leadsTo, requestIn, rowsAt } from '../../state/shared-his
 import { leaseKey } from '../../store/apply/leases.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
@@ -42,7 +43,8 @@ const CAUSE = 'so it is damaged, or etcd has restarted on a WAL that had lost en
 export async function auditRestarts(audit: AuditCase, source: ProvenSource): Promise<void> {
   const { witnesses, result, claim, losses } = audit;
   // With `--until`, only this comparison shows that a later member descends from a backup.
-  const backup = claim.until && !source.witness?.member ? source.witness : undefined;
+  const isEmpty = source.index === 0 && source.revision === EMPTY_STORE_REVISION;
+  const backup = claim.until && !isEmpty && !source.witness?.member ? source.witness : undefined;
   if (!backup && (result.index <= source.index || result.revision < source.revision)) return;
   let history: History | undefined = { ...source, firstRevisions: [] };
   for (const database of witnesses.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {

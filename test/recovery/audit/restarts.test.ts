@@ -80,6 +80,15 @@ test('does not go back through a new WAL that has not reached its compacted data
   assert.equal((await recover([dataDir], { until: { revision: 2 } }, plainContext())).verdict, 'PARTIAL');
 });
 
+test('gives the empty store the same verdict if its own backup is an input', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(10), compact(5));
+  const dataDir = await member.directory({ lastIndex: member.lastIndex - 2 });
+  const [until, output] = [{ revision: 1 }, join(scratch(t), 'result.db')];
+  const { verdict } = await recover([dataDir], { until, output }, plainContext());
+  assert.equal((await recover([dataDir, output], { until }, plainContext())).verdict, verdict);
+});
+
 test('rejects entries that have another term than a raft snapshot at their index', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(...puts(3));
