@@ -35,6 +35,7 @@ import type { Subject } from './subject.ts';
 import {
   damageBetween,
   differingPart,
+  excludesRecord,
   fitsRecord,
   flatten,
   isDamagedCopy,
@@ -262,6 +263,7 @@ class LiveValues {
     const part = differingPart(put, change);
     if (part === 'key') return;
     if (part === undefined || (part === 'lease' && this.#has(INHERITED))) {
+      if (!this.#has(INHERITED) && excludesRecord({ put, op: write.op }, this.#record)) return;
       const replaced = this.#replacedRevisions.get(this.#keys.at);
       if (replaced && (revisionBefore(put, write.op) ?? Infinity) < replaced) return this.#set(ALTERED);
       this.#set(CONFIRMED);

@@ -256,6 +256,28 @@ export function fitsRecord(
   return (put.ignoreLease || put.lease === lease) && (!isOnSuccess || compare.every(fits));
 }
 
+/** Returns whether a guard lets `put` only create its key, or names another predecessor than the record has had. */
+export function excludesRecord(
+  { put, op }: { put: PutRequest; op: RequestOp },
+  record: { createRevision: number; modRevision: number; version: number },
+): boolean {
+  const { compare = [], success = [] } = op.requestTxn ?? {};
+  const isOnSuccess = success.some(({ requestPut }) => requestPut === put);
+  // The transaction may delete the key before it puts it.
+  if (!isOnSuccess || flatten(op).some(({ requestDeleteRange }) => requestDeleteRange)) return false;
+  const isNew = record.version === 1;
+  return compare.some(({ key, rangeEnd, target, result, ...guard }) => {
+    if (result !== COMPARE_RESULT.equal || rangeEnd.length > 0 || compareBytes(key, put.key) !== 0)
+      return false;
+    if (target === COMPARE_TARGET.version) return Number(guard.version ?? 0n) !== record.version - 1;
+    if (target === COMPARE_TARGET.create)
+      return Number(guard.createRevision ?? 0n) !== (isNew ? 0 : record.createRevision);
+    if (target !== COMPARE_TARGET.mod) return false;
+    const seen = Number(guard.modRevision ?? 0n);
+    return isNew ? seen !== 0 : seen < record.createRevision || seen >= record.modRevision;
+  });
+}
+
 /** Returns the mod revision that its key must have for `put` to be applied, if a guard names one. */
 export function revisionBefore(put: PutRequest, { requestTxn: txn }: RequestOp): number | undefined {
   const guards = txn?.success.some(({ requestPut }) => requestPut === put) ? txn.compare : [];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { leaseKey } from '../../../src/store/apply/leases.ts';
@@ -43,6 +43,27 @@ for (const [stored, verdict] of Object.entries({ right: 'COMPLETE', wrong: 'PART
     assert.equal(await verdictOf(dataDir), verdict);
   });
 }
+
+for (const target of ['create', 'version', 'mod'] as const)
+  test(`does not confirm an update by the put that has created its key, with a guard on ${target}`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    const compare = [{ key: text('k'), target: COMPARE_TARGET[target] }];
+    member.apply({ txn: { compare, success: [{ requestPut: put('k', 'replicas=2').put }] } });
+    member.apply(swap('k', 'replicas=3', 2));
+    // The WAL is too large to be replayed as a whole.
+    for (let i = 0; i < 9; i++) member.apply(put('large', 'x'.repeat(2 ** 20)));
+    member.apply(compact(member.revision));
+    assert.equal((await verify(await member.directory())).verdict, 'GOOD');
+    const record = keyValue.decode(member.backend.get('key', encodeRevision(3, 0))!);
+    member.backend.put(
+      'key',
+      encodeRevision(3, 0),
+      keyValue.encode({ ...record, value: text('replicas=2') }),
+    );
+    await member.commit();
+    member.apply(put('last', 'commit'));
+    assert.equal((await verify(await member.directory())).verdict, 'DAMAGED');
+  });
 
 test('finds a stale sector in a value whose entry is the first of the WAL', async (t) => {
   const [member, index] = await updated(
