@@ -256,7 +256,7 @@ export function fitsRecord(
   return (put.ignoreLease || put.lease === lease) && (!isOnSuccess || compare.every(fits));
 }
 
-/** Returns whether a guard lets `put` only create its key, or names another predecessor than the record has had. */
+/** Returns whether a guard on the key shows that `put` cannot have written the record. */
 export function excludesRecord(
   { put, op }: { put: PutRequest; op: RequestOp },
   record: { createRevision: number; modRevision: number; version: number },

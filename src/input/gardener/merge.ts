@@ -388,8 +388,7 @@ class Merge {
     const isRepeated = upload?.isFull === false && upload.revision === history.revision;
     if (!upload || isRepeated || this.#isAtLimit(history)) return [];
     const message = `the upload of ${upload.path} has not finished, so the result ends at revision ${history.revision}`;
-    // The nightly check must not fail because it runs at the same time as an upload.
-    const isRunning = this.#job.checksAllDeltas && Math.abs(Date.now() - upload.timeMs) < UPLOAD_MS_MAX;
+    const isRunning = this.#mayBeRunning(upload);
     const severity = isRunning ? 'note' : 'lossy';
     this.findings.push({ code: 'delta.gap', severity, message, where: { file: upload.path } });
     return isRunning ? [] : [message];
@@ -406,11 +405,15 @@ class Merge {
         deltas.some((one) => full.timeMs <= one.timeMs && one.timeMs < timeMs && one.revision > revision),
     );
     // gardener's compaction job uploads such a backup too.
-    if (!upload || (this.#job.checksAllDeltas && Math.abs(Date.now() - upload.timeMs) < UPLOAD_MS_MAX))
-      return [];
+    if (!upload || this.#mayBeRunning(upload)) return [];
     const message = `the unfinished ${upload.path} has a lower revision than a delta before it: the cluster may have been restored`;
     this.findings.push({ code: 'delta.conflict', severity: 'lossy', message, where: { file: upload.path } });
     return [message];
+  }
+
+  /** The nightly check must not fail because it runs at the same time as an upload. */
+  #mayBeRunning({ timeMs }: GardenerFile): boolean {
+    return Boolean(this.#job.checksAllDeltas) && Math.abs(Date.now() - timeMs) < UPLOAD_MS_MAX;
   }
 
   #notePoint(revision: number): void {
