@@ -1,5 +1,6 @@
 /** Creates the client of a `ctl` command from the global flags. */
 import { readFileSync } from 'node:fs';
+import { ioError } from '../../bytes/disk/io-error.ts';
 import type { Client, ClientOptions } from '../../client/client.ts';
 import { isInaccessible, ToolError } from '../../errors.ts';
 import { type FlagValues, flagText } from '../flags.ts';
@@ -70,7 +71,9 @@ async function checkKeyPair({ cert, key }: Settings): Promise<void> {
   try {
     createSecureContext({ cert: readFileSync(cert), key: readFileSync(key) });
   } catch (cause) {
-    throw new CtlError('badArguments', `cannot use ${pair}: ${(cause as Error).message}`, { cause });
+    const { path } = cause as NodeJS.ErrnoException;
+    const error = path === undefined ? (cause as Error) : ioError(cause, { operation: 'open', path });
+    throw new CtlError('badArguments', `cannot use ${pair}: ${error.message}`, { cause: error });
   }
 }
 
