@@ -3,8 +3,9 @@
  *
  * 1. `position`: both belong to one member, and the WAL holds the consistent index.
  * 2. `content`: the revisions above the last compaction match their entries, and `last-write` finds none missing.
- * 3. `rebuilt`: the rest of the state matches, if a small WAL holds all of it.
- * 4. `live-values`: the live values below the last compaction match their entries, at any size of the WAL.
+ * 3. `rebuilt`: the rest of the state matches, if the WAL begins with an empty store. For a large WAL, this step runs only
+ *    if the next one leaves a value unconfirmed.
+ * 4. `live-values`: the live values below the last compaction match their entries.
  * 5. `access`: the leases, users and roles match their last entries, in any part of a WAL.
  * 6. `remaining`: etcd can apply the entries after the consistent index.
  */
@@ -26,11 +27,14 @@ import { compareRebuilt } from './agreement/rebuilt.ts';
 import { checkRemaining } from './agreement/remaining.ts';
 import type { Subject } from './agreement/subject.ts';
 
+/** Size of the largest WAL that is always replayed. A replay takes longer than all other checks together. */
+const SMALL_WAL_BYTES = 8 << 20;
+
 interface Comparison extends Coverage {
   /** Whether all live keys were compared, including those below the last compaction. */
   hasComparedAllKeys: boolean;
-  /** Number of live values that no WAL entry confirms. A difference above the last compaction is not counted. */
-  uncoveredCount: number;
+  /** The mod revisions of the live values that no WAL entry confirms, one for each value. */
+  uncoveredRevisions: number[];
   /** The alarms that are active after etcd has applied the WAL. */
   alarms: readonly AlarmMember[];
 }
@@ -56,16 +60,22 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
     subject.sink(finding);
   };
   const sinkOfNewKeys = (finding: Finding): void => {
-    if (!reportedKeys.has(finding.where.key)) subject.sink(finding);
+    if (!reportedKeys.has(finding.where.key)) sink(finding);
   };
   const input = await alignmentInputOf(subject);
   const coverage = await compareContent({ ...subject, sink }, input);
-  const hasComparedAllKeys = reportedKeys.size === 0 && (await compareRebuilt({ ...subject, sink }));
+  const rebuild = async (): Promise<boolean> =>
+    reportedKeys.size === 0 && (await compareRebuilt({ ...subject, sink }));
+  const isWalSmall =
+    wal.reader.summaries.reduce((sum, { readBytes }) => sum + readBytes, 0) <= SMALL_WAL_BYTES;
+  let hasComparedAllKeys = isWalSmall && (await rebuild());
   const comparedAbove = input.revision - coverage.comparedCount;
-  const uncoveredCount = await compareLiveValues({ ...subject, sink: sinkOfNewKeys }, input, comparedAbove);
+  let uncoveredRevisions = await compareLiveValues({ ...subject, sink: sinkOfNewKeys }, input, comparedAbove);
+  if (!isWalSmall && uncoveredRevisions.length > 0) hasComparedAllKeys = await rebuild();
+  if (hasComparedAllKeys) uncoveredRevisions = [];
   // A finding without a key has shown that the database and the WAL differ, and this step would only repeat it.
   if (!reportedKeys.has(undefined)) await compareAccess(subject);
-  return { ...coverage, hasComparedAllKeys, uncoveredCount, alarms: await checkRemaining(subject) };
+  return { ...coverage, hasComparedAllKeys, uncoveredRevisions, alarms: await checkRemaining(subject) };
 }
 
 function isDerivedBackup({ schema, rows, wal }: Subject): boolean {

@@ -201,7 +201,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
   if (comparison) {
     facts.revisionsAboveCompaction = comparison.revisionCount;
     facts.revisionsCompared = comparison.comparedCount;
-    facts.valuesWithoutChecksum &&= comparison.uncoveredCount;
+    facts.valuesWithoutChecksum &&= comparison.uncoveredRevisions.length;
     facts.keysCompared = comparison.hasComparedAllKeys ? 'all' : 'above compaction';
   }
   return { ...compared, alarms: comparison?.alarms };

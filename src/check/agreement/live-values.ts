@@ -9,8 +9,8 @@
  * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
  * - The WAL has a put that differs from the value as only damage does, at an entry that can have its revision.
  *
- * Damage can also turn a value into an earlier one of its key. The guard of the later update then shows that the put which
- * matches is not the last write.
+ * Damage can also turn a value into that of an earlier or a failed put. A guard may then show that the put which matches is
+ * not the last write. Otherwise the value is not covered, unless no other entry can be its last write (`AMBIGUOUS`).
  *
  * A stale page brings back an old record. That shows if an entry must have deleted or replaced it (`certain-ops.ts`), or
  * has revoked its lease.
@@ -73,6 +73,13 @@ const ORPHANED = 128;
 const LEASE_CONFIRMED = 256;
 /** A put that cannot have failed contradicts the lease. */
 const LEASE_CONTRADICTED = 512;
+/**
+ * The put that matches may not have written the record. Either a later entry can have changed the key, or the put can have
+ * failed, and the value is short or resembles an earlier one.
+ */
+const AMBIGUOUS = 1024;
+/** A put of the value that cannot have failed has been passed, so earlier puts have not written it. */
+const SETTLED = 2048;
 
 /**
  * Number of guarded updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
@@ -90,14 +97,14 @@ const PAGE_BYTES = 4096;
 
 /**
  * Reports the live values that contradict the WAL. The revisions above `comparedAbove` were compared already. Returns
- * the number of the other live values that no entry confirms.
+ * the revisions of the live values that no entry confirms.
  */
 export async function compareLiveValues(
   subject: Subject,
   input: AlignmentInput,
   comparedAbove: number,
-): Promise<number> {
-  if (comparedAbove <= EMPTY_STORE_REVISION) return 0;
+): Promise<number[]> {
+  if (comparedAbove <= EMPTY_STORE_REVISION) return [];
   const { wal, pacer } = subject;
   const values = new LiveValues(subject, input);
   await values.load(comparedAbove);
@@ -177,19 +184,26 @@ class LiveValues {
     const revoked = request!.leaseRevoke?.id;
     if (revoked !== undefined && this.#missingLeases.has(revoked)) this.#missingLeases.set(revoked, index);
     for (const one of certain) this.#markObsolete(one, { request: request!, op, index, later });
-    for (const { requestPut: put } of flatten(op).reverse()) {
-      if (!put || !this.#keys.find(put.key, 0, put.key.length, false)) continue;
+    for (const { requestPut: put, requestDeleteRange: deletion } of flatten(op).reverse()) {
+      const key = (put ?? deletion)?.key;
+      if (!key || deletion?.rangeEnd.length || !this.#keys.find(key, 0, key.length, false)) continue;
+      if (!put) {
+        if (!this.#has(CONFIRMED)) this.#set(AMBIGUOUS);
+        continue;
+      }
       this.#markDeletedInRange();
       this.#set(WRITTEN);
       if (!this.#has(PENDING) || this.#has(CONTRADICTED) || this.#revision > this.#input.floor) continue;
-      if (this.#has(CONFIRMED) && this.#has(LEASE_CONFIRMED) && this.#revision >= this.#coveredAbove)
-        continue;
+      if (this.#has(CONFIRMED) && !this.#has(SETTLED | AMBIGUOUS) && this.#resembles(put, op))
+        this.#set(AMBIGUOUS);
+      if (this.#has(SETTLED) && this.#has(LEASE_CONFIRMED) && this.#revision >= this.#coveredAbove) continue;
       const isCertain = isApplied(put) && access() === 'allowed';
       const needsRefusal = isApplied(put) && access() === 'unknown';
       if (!put.ignoreLease && !this.#has(LEASE_CONFIRMED | LEASE_CONTRADICTED))
         this.#compareLease(put, { index, isCertain, needsRefusal });
       if (put.ignoreValue) this.#set(INHERITED);
       else if (!this.#has(CONFIRMED)) this.#comparePut(put, { op, index, isCertain, needsRefusal });
+      if (isCertain && !put.ignoreValue) this.#set(SETTLED);
       if (isCertain && this.#has(CONFIRMED))
         this.#coveredAbove = Math.min(this.#coveredAbove, this.#revision);
     }
@@ -267,11 +281,13 @@ class LiveValues {
       const replaced = this.#replacedRevisions.get(this.#keys.at);
       if (replaced && (revisionBefore(put, write.op) ?? Infinity) < replaced) return this.#set(ALTERED);
       this.#set(CONFIRMED);
+      if (!write.isCertain && put.value.length < DISTINCTIVE_BYTES) this.#set(AMBIGUOUS);
       if (!this.#has(INHERITED)) this.#revisionMin = Math.max(this.#revisionMin, this.#revision);
       if (isGuardedUpdate(put, write.op, this.#revision))
         this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
       return;
     }
+    if (!excludesRecord({ put, op: write.op }, this.#record)) this.#set(AMBIGUOUS);
     if (this.#revision >= this.#revisionMin) this.#noteResemblance(put, write.op, change);
     const absent = { index: write.index, key: latin1(put.key) };
     if (write.isCertain) this.#set(CONTRADICTED);
@@ -280,6 +296,15 @@ class LiveValues {
     // Damage that leaves a record decodable does not change the size of its value.
     if (put.value.length === change.valueEnd - change.valueStart)
       this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= write.index;
+  }
+
+  /** Returns whether damage can turn the record of a put into the current one. */
+  #resembles(put: PutRequest, op: RequestOp): boolean {
+    const change = this.#change();
+    const part = differingPart(put, change);
+    if (part === undefined || excludesRecord({ put, op }, this.#record)) return false;
+    if (part === 'lease') return damageBetween(leaseKey(put.lease), leaseKey(change.lease)) !== undefined;
+    return isDamagedCopy(put.value, change.bytes.subarray(change.valueStart, change.valueEnd));
   }
 
   /** Takes note of a put that can have written the current record, if damage explains their difference. */
@@ -316,10 +341,10 @@ class LiveValues {
     this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT] ||= index;
   }
 
-  /** Reports the damaged values. Returns the number of values that are not confirmed. */
-  report(): number {
+  /** Reports the damaged values. Returns the revisions of the values that are not confirmed. */
+  report(): number[] {
     const updatedAbove = this.#updates[UPDATES_MIN - 1] ?? Infinity;
-    let count = 0;
+    const uncovered: number[] = [];
     this.#keys.forEach(() => {
       this.#markDeletedInRange();
       const revokedAt = this.#has(ORPHANED) ? this.#missingLeases.get(this.#change().lease) : 0;
@@ -327,10 +352,11 @@ class LiveValues {
         this.#setObsolete(revokedAt);
         return this.#reportValue(revokedAt);
       }
-      if (!this.#has(PENDING) || (this.#has(CONFIRMED) && !this.#has(LEASE_CONTRADICTED))) return;
-      count++;
+      if (!this.#has(PENDING)) return;
       const revision = this.#revision;
-      if (revision > this.#input.floor) return;
+      const isMatched = this.#has(CONFIRMED) && !this.#has(LEASE_CONTRADICTED);
+      if (!isMatched || this.#has(AMBIGUOUS)) uncovered.push(revision);
+      if (isMatched || revision > this.#input.floor) return;
       const suspect = this.#keys.floats[(this.#keys.at >>> 1) + SUSPECT]!;
       const isCovered =
         this.#has(ALTERED) || revision > this.#coveredAbove || (suspect > 0 && revision > updatedAbove);
@@ -343,7 +369,7 @@ class LiveValues {
       const message = `key ${showBytes(fromLatin1(key))} is missing, although no entry after ${index} deletes it`;
       sink({ code: 'agreement.state', severity: 'lossy', where: { file, key }, message });
     }
-    return count;
+    return uncovered;
   }
 
   #reportValue(suspect: number): void {

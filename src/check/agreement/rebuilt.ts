@@ -2,7 +2,7 @@
  * Compares the database with a state that is rebuilt from a complete WAL. The rebuilt state covers data that the
  * comparison by revision misses: live keys below the last compaction, and the set of leases, users and roles.
  */
-import { latin1, showBytes } from '../../bytes/memory/order.ts';
+import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { lease } from '../../format/proto/leasepb.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
@@ -11,16 +11,12 @@ import { isSameTtl } from '../../store/apply/leases.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
-import { MvccStore } from '../../store/mvcc/store.ts';
-import type { Stored } from '../../store/mvcc/stored-cache.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { NewestRecords, revisionOfRow } from './newest-records.ts';
 import { writesOfOldUsers } from './restrictions.ts';
 import type { Subject } from './subject.ts';
-
-/** Size of the largest WAL to rebuild from. A rebuild keeps its state in memory and is slower than other checks. */
-const WAL_BYTES_MAX = 8 << 20;
 
 /** Buckets whose values can differ between members (checkpoints, password salt), so their rows are compared by key. */
 const ROW_NAMES: Record<string, (key: Buffer) => string> = {
@@ -31,13 +27,13 @@ const ROW_NAMES: Record<string, (key: Buffer) => string> = {
 
 /**
  * Rebuilds the state from the WAL and reports to the sink where the database differs from it. Returns false if that
- * decides nothing: the WAL is incomplete or too large, or it has several valid outcomes and the database has another one.
+ * decides nothing: the WAL is incomplete, or it has several valid outcomes and the database has another one.
  */
 export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: Subject): Promise<boolean> {
-  const walBytes = wal.reader.summaries.reduce((sum, { readBytes }) => sum + readBytes, 0);
-  if (wal.whyIncomplete !== undefined || wal.lastForcedIndex > 0 || walBytes > WAL_BYTES_MAX) return false;
+  if (wal.whyIncomplete !== undefined || wal.lastForcedIndex > 0) return false;
   const { consistentIndex: upTo = 0 } = schema;
-  const rebuilt = new Overlay(new BoltView(emptyDatabase(file, dataVersionOf(schema, wal)).source));
+  const empty = new BoltView(emptyDatabase(file, dataVersionOf(schema, wal)).source);
+  const rebuilt = new NewestRecords(empty, rows);
   // Replay with the rules of etcd 3.4. That version skips the most checks, so the replay finds every request whose
   // outcome depends on the etcd version.
   const replay = await replayWal(rebuilt, wal, {
@@ -54,20 +50,22 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   const isCertain = replay.ambiguous.length + replay.disputed.length === 0 && !hasDenials && !ofOldUser;
   let isEqual = true;
 
-  const report = (row: Stored | string, problem: string): void => {
-    const [name, where] = typeof row === 'string' ? [row, { file }] : [nameOf(row), { file, key: row.key }];
+  const report = (name: string, problem: string, key?: string): void => {
     const message = `${name} ${problem}, according to entries 1 to ${upTo} of the WAL`;
+    const where = key === undefined ? { file } : { file, key };
     isEqual = false;
     if (isCertain) sink({ code: 'agreement.state', severity: 'lossy', where, message });
   };
-  const stored = await liveKeysOf(rows, pacer);
-  for (const [key, expected] of await liveKeysOf(rebuilt, pacer)) {
+  const reportKey = (key: string, rowKey: string, problem: string): void =>
+    report(`key ${showBytes(fromLatin1(key))} (revision ${revisionOfRow(rowKey)})`, problem, key);
+  const stored = await liveRowKeys(rows, pacer);
+  for (const [key, expected] of rebuilt.rowKeys) {
     const found = stored.get(key);
-    if (!found) report(expected, 'is missing');
-    else if (Buffer.compare(found.bytes, expected.bytes) !== 0) report(found, 'has the wrong content');
+    if (found === undefined) reportKey(key, expected, 'is missing');
+    else if (found !== expected || !rebuilt.isStored(found)) reportKey(key, found, 'has the wrong content');
     stored.delete(key);
   }
-  for (const surplus of stored.values()) report(surplus, 'should not exist');
+  for (const [key, surplus] of stored) reportKey(key, surplus, 'should not exist');
 
   // etcd 3.4 can update the remaining buckets without advancing the consistent index, so they are not compared.
   if (!schemaTraitsOf(schema).keepsBucketsCurrent) return isCertain || isEqual;
@@ -83,14 +81,15 @@ export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: S
   return isCertain || isEqual;
 }
 
-async function liveKeysOf(rows: BackendView, pacer: Pacer): Promise<Map<string, Stored>> {
-  const keys = await MvccStore.open(new Overlay(rows), pacer);
-  const all = keys.range({ key: new Uint8Array(), end: new Uint8Array() });
-  return new Map(all.map((stored) => [stored.key, stored]));
-}
-
-function nameOf({ key, modRevision }: Stored): string {
-  return `key ${showBytes(Buffer.from(key, 'latin1'))} (revision ${modRevision})`;
+/** Returns the row key of each live key's record. Both are `latin1`. */
+async function liveRowKeys(rows: BackendView, pacer: Pacer): Promise<Map<string, string>> {
+  const rowKeys = new Map<string, string>();
+  await eachRecord(rows, { pacer }, ({ keyStart, keyEnd, isTombstone, isEmpty }, { key, value }) => {
+    const name = latin1(value.subarray(keyStart, keyEnd));
+    if (isTombstone) rowKeys.delete(name);
+    else if (!isEmpty) rowKeys.set(name, latin1(key));
+  });
+  return rowKeys;
 }
 
 function keysOnlyIn(bucket: string, view: BackendView, other: BackendView): Buffer[] {

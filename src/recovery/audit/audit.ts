@@ -102,13 +102,13 @@ async function auditClaim(
   const confirmedRevision = await auditDatabases(audit, source);
   if (source) await auditRestarts(audit, source);
   if (source) await auditRestores(audit, source);
-  const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source?.witness && !source.witness.isSealed) {
     await auditEarlierSpans(audit, source);
     await auditLeaseTtls(audit, source);
     // A rollback takes all its rows from the source, so the derivation must reach that.
     await auditSecondSource(isRolledBack(source, audit) ? { ...audit, result: source } : audit, source);
   }
+  const uncoveredCount = source && (await auditValues(audit, source, confirmedRevision));
   if (source) await auditAbsentWrites(audit, source);
   if (source) await auditDroppedPuts(audit, source);
   const doubt = audit.doubt ?? source?.witness?.origin?.doubt;

@@ -48,6 +48,8 @@ export interface AuditCase {
   ownWals: Set<WalWitness>;
   /** For each of these WALs, its writes that the source lacks. They may have failed. */
   absentWrites: Map<WalWitness, AbsentWrite[]>;
+  /** The revisions of the source's live values that no WAL and no replay confirms. Undefined until a WAL has been compared with it. */
+  uncoveredRevisions?: Set<number> | undefined;
   /** The databases that are later than the result, or of another history. */
   rivals: Map<DatabaseWitness, 'later' | 'foreign'>;
   /** Each loss makes the verdict PARTIAL. */
@@ -67,13 +69,16 @@ export interface AuditCase {
 
 /**
  * Returns the first contradiction between a state and a WAL that holds its last entry. Adds the writes that may be lost,
- * or may have failed, to `absentWrites`.
+ * or may have failed, to `absentWrites`. Passes the revisions of the live values that the WAL does not confirm to `onUncovered`.
  */
 export async function findContradiction(
   { rows, schema, index, term }: PlacedState,
   { wal: whole, name }: WalWitness,
   pacer: Pacer,
-  absentWrites?: AbsentWrite[],
+  {
+    absentWrites,
+    onUncovered,
+  }: { absentWrites?: AbsentWrite[] | undefined; onUncovered?: (revisions: number[]) => void } = {},
 ): Promise<Finding | undefined> {
   const wal = whole.around(index);
   const walTerm = wal.termAt(index);
@@ -88,6 +93,7 @@ export async function findContradiction(
   const subject = { file: name, rows, schema, wal, sink, onAbsentWrite, pacer };
   const comparison = await checkAgreement(subject).catch(ignoreDamage);
   if (comparison?.hasComparedAllKeys) absentWrites?.splice(0);
+  if (comparison) onUncovered?.(comparison.uncoveredRevisions);
   return first;
 }
 

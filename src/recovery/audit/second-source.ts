@@ -161,6 +161,7 @@ async function compareDerived(derived: PlacedState, name: string, audit: AuditCa
       kind: 'entries',
       message: `${name} with the WAL leads to revision ${derived.revision} instead`,
     });
+  if (derived.revision === result.revision && conflicts.size === 0) audit.uncoveredRevisions?.clear();
   for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
   if (conflicts.size > 0)
     losses.push({

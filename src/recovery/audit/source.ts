@@ -121,6 +121,9 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
   const { witnesses, ownWals, absentWrites, losses, keys, pacer } = audit;
   const { witness, schema, rows, revision } = source;
   const lastWrites = lastWritesOf(rows, revision);
+  const onUncovered = (revisions: number[]): void => {
+    audit.uncoveredRevisions = new Set(revisions.filter((one) => audit.uncoveredRevisions?.has(one) ?? true));
+  };
   for (const one of witnesses.wals) {
     const { wal, member } = one;
     // A WAL without writes has no content that could tie it to its copy.
@@ -147,7 +150,9 @@ async function tieWals(source: ProvenSource, audit: AuditCase): Promise<void> {
     // `--until` can name a point before a restore, which `restores.ts` checks.
     const mayBeLater = audit.claim.until !== undefined && wal.isRestored && witness?.isSealed;
     const isCompared = witness && (isTied || !(isForeign || mayBeLater));
-    const found = isCompared && (await findContradiction(source, one, pacer, absentWrites.get(one)));
+    const found =
+      isCompared &&
+      (await findContradiction(source, one, pacer, { absentWrites: absentWrites.get(one), onUncovered }));
     if (!found) continue;
     // etcd 3.4 can have changed its leases in entries that only a more recent WAL holds.
     const isBehind = !isOwn && witnesses.wals.some((other) => isMoreRecent(other.wal, wal));

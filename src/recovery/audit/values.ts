@@ -68,8 +68,10 @@ export async function auditValues(
         keys.push({ key: key.slice(), doubt: 'missing-lease', revision: record.main });
       if (record.main <= confirmedRevision) return;
       const content = value.subarray(record.valueStart, record.valueEnd);
-      if (includesDigest(written, digestOf(key, content))) return;
-      count++;
+      const isLogged = includesDigest(written, digestOf(key, content));
+      // The put may have failed or been overwritten. Only the comparison with the WAL tells.
+      if (!isLogged || (audit.uncoveredRevisions?.has(record.main) ?? true)) count++;
+      if (isLogged) return;
       if (suspects.has(record.main)) {
         disputedCount++;
         for (const name of new Set([latin1(key), suspects.get(record.main)!]))
