@@ -117,6 +117,7 @@ export const CODES = {
 
   'backup.digest': ['file', 'the SHA-256 trailer does not match the content'],
   'backup.digest-missing': ['file', 'the file carries no SHA-256 trailer'],
+  'backup.prefix': ['file', 'lines of text precede the database'],
   'backup.crlf': ['file', 'a CR was inserted before every LF of the file'],
   'backup.size': ['file', 'the file size contradicts the meta pages'],
   'bundle.truncated': ['archive', 'a compressed file or an archive is truncated'],

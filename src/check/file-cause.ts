@@ -1,4 +1,4 @@
-/** Detects problems that explain all findings in a file: converted line endings, truncation, or a wrong file type. */
+/** Detects problems that explain all findings in a file: added text, converted line endings, truncation, or a wrong file type. */
 import { createHash } from 'node:crypto';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
@@ -14,7 +14,7 @@ import {
   PAGE_META,
   PAGE_SIZE_MIN,
 } from '../format/bolt/layout.ts';
-import { hasMagic, isPageSize, readMetas } from '../format/bolt/meta.ts';
+import { hasMagic, isPageSize, prefixSizeOf, readMetas } from '../format/bolt/meta.ts';
 import { BUCKETS } from '../store/schema/buckets.ts';
 
 const CR = 0x0d;
@@ -27,9 +27,23 @@ interface SuspectFile {
   isUnpacked: boolean;
 }
 
-/** Throws `backup.crlf` if a CR was inserted before every LF. Reading stops at the first LF without a CR. */
-export async function assertNotCrlf({ path, isUnpacked }: SuspectFile, pacer: Pacer): Promise<void> {
+/**
+ * Throws `backup.prefix` if lines of text precede the database, and `backup.crlf` if a CR was inserted before every LF.
+ * Reading stops at the first LF without a CR.
+ */
+export async function assertBinaryCopy({ path, isUnpacked }: SuspectFile, pacer: Pacer): Promise<void> {
   using source = openFile(path);
+  const hintFor = (what: string, command: string): string =>
+    isUnpacked
+      ? `remove ${what} from the extracted file: ${command} < FILE > NEW`
+      : `remove ${what}: ${command} < ${pathArgument(path)} > NEW`;
+  const prefixSize = prefixSizeOf(source);
+  if (prefixSize > 0)
+    throw new CorruptError(
+      'backup.prefix',
+      `${path} has ${prefixSize} bytes of text before the database: a redirection (2>&1) has probably added a message`,
+      { where: { file: path, offset: 0 }, hint: hintFor('the text', `tail -c +${prefixSize + 1}`) },
+    );
   if (!hasMagic(source)) return;
   const count = await countCrlf(source, pacer);
   const size = source.size - count;
@@ -41,9 +55,7 @@ export async function assertNotCrlf({ path, isUnpacked }: SuspectFile, pacer: Pa
     `${path} has a CR before each of its ${count} LF bytes: a terminal (kubectl exec -t, ssh -t) or a text transfer converted it${isConfirmed ? '; without them its SHA-256 matches' : ''}`,
     {
       where: { file: path },
-      hint: isUnpacked
-        ? `remove the CR bytes from the extracted file: ${remove} < FILE > NEW`
-        : `remove the CR bytes: ${remove} < ${pathArgument(path)} > NEW`,
+      hint: hintFor('the CR bytes', remove),
     },
   );
 }
@@ -154,7 +166,7 @@ export async function withFileCause(error: unknown, file: SuspectFile, pacer: Pa
   if (!(error instanceof ToolError)) return error;
   if (!(error instanceof CorruptError) && error.code !== 'backup.digest-missing') return error;
   try {
-    await assertNotCrlf(file, pacer);
+    await assertBinaryCopy(file, pacer);
     assertComplete(path);
     return error;
   } catch (found) {

@@ -50,7 +50,7 @@ export function withRecoverCommand(report: VerifyReport, input: RecoverInput = {
     ...report,
     next: { ...(reason !== 'unpack-first' && next), recover: { reason, ...from, output } },
   });
-  if (has('backup.crlf')) return advice('after-step', { path: 'NEW' });
+  if (has('backup.crlf') || has('backup.prefix')) return advice('after-step', { path: 'NEW' });
   if (has('bundle.bomb')) return advice('unpack-first', { path: 'UNPACKED' });
   if (isForeign) return advice('other-files', { path: 'BACKUP-OR-DATA-DIR' });
   if (next.step && 'path' in next.step) return advice('alternative', { path, walDir });

@@ -71,13 +71,19 @@ const REVERSIBLE: Array<[title: string, original: Buffer, converted: Uint8Array,
   ['crlf-converted-backup with LF in both meta pages', LF_IN_METAS, toCrlf(LF_IN_METAS), /SHA-256 matches/],
   ['crlf-converted-backup without a digest', DATABASE, toCrlf(DATABASE), /converted it$/],
   ['crlf-converted-backup with a wrong digest', EDITED, toCrlf(EDITED), /converted it$/],
+  [
+    'a backup behind a message',
+    BACKUP,
+    Buffer.concat([text('Defaulted container\n'), BACKUP]),
+    /20 bytes of text/,
+  ],
   ['not-an-etcd-file in base64', BACKUP, text(BACKUP.toString('base64')), /encoded with base64/],
 ];
 for (const [title, original, converted, cause] of REVERSIBLE) {
   test(`${title}: prints a command that recovers the original bytes`, async (t) => {
     const folder = scratch(t);
     runPrinted(await assertCause(t, fileOf(t, converted), cause), folder, original === EDITED ? 3 : 0);
-    assert.equal(existsSync(join(folder, 'rescued.db')), title.startsWith('crlf'));
+    assert.equal(existsSync(join(folder, 'rescued.db')), !title.includes('base64'));
     assert.ok(readFileSync(join(folder, 'NEW')).equals(original));
   });
 }

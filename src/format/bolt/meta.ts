@@ -22,6 +22,9 @@ import {
 
 const CHECKSUM_OFFSET = META_LAYOUT.fields.checksum.offset;
 const SQLITE_MAGIC = Buffer.from('SQLite format 3\0');
+/** Size of the longest output that is looked for before a database. */
+const PREFIX_SIZE_MAX = 16 << 10;
+const LF = 0x0a;
 const META_END = HEADER_SIZE + META_LAYOUT.size;
 
 /** A decoded, valid meta page. */
@@ -158,6 +161,15 @@ export function hasMagic(source: Source): boolean {
   );
 }
 
+/** Returns the size of the lines that precede a database in the file, or 0. A redirection can add messages to a backup. */
+export function prefixSizeOf(source: Source): number {
+  const start = readAt(source, 0, Math.min(PREFIX_SIZE_MAX, source.size));
+  // The first page begins with its id, which is 0, and text has no zero byte.
+  const size = start.indexOf(0);
+  if (size <= 0 || start[size - 1] !== LF || size + META_END > source.size) return 0;
+  return META_LAYOUT.decode(readAt(source, size + HEADER_SIZE, META_LAYOUT.size)).magic === MAGIC ? size : 0;
+}
+
 function noMeta(source: Source, first: MetaSlot): CorruptError | UnsupportedError {
   if (source.size >= META_END) {
     const bytes = readAt(source, HEADER_SIZE, META_LAYOUT.size);
@@ -191,6 +203,11 @@ function noMeta(source: Source, first: MetaSlot): CorruptError | UnsupportedErro
       affects: 'format',
       upstream,
     });
+  }
+  const prefixSize = prefixSizeOf(source);
+  if (prefixSize > 0) {
+    const message = `${prefixSize} bytes of text precede the database; remove them with tail -c +${prefixSize + 1}`;
+    return new CorruptError('bolt.meta.none', message, { where: { file: source.name, offset: 0 }, upstream });
   }
   const text = textStart(source);
   const what = text ? `but text that begins with ${text}` : 'or its start is destroyed';

@@ -1,6 +1,6 @@
 /** `verify`: produces one report for each input. `bundle verify` and `wal verify` are spellings of it. */
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { assertNotCrlf } from '../../check/file-cause.ts';
+import { assertBinaryCopy } from '../../check/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type ClusterMatch, isWalOnly, type Layer, type VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
@@ -92,7 +92,7 @@ async function check(
   const { signal, progress } = input.context;
   const { layers, isQuick = false } = options;
   const hasPages = !isQuick && (layers === undefined || layers.includes('pages'));
-  if (input.isFile) await assertNotCrlf(input, new Pacer({ signal }));
+  if (input.isFile) await assertBinaryCopy(input, new Pacer({ signal }));
   else assertNotV2Backup(input.files.database, name);
   const report = await verify(path, {
     layers,
