@@ -1,4 +1,5 @@
 /** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
+import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import type { Source } from '../../bytes/disk/source.ts';
@@ -36,11 +37,12 @@ export class RecoveryInputs implements Disposable {
   /** Reads every WAL, and the small buckets of every database. Throws `lock.held` if etcd is running on an input. */
   static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<RecoveryInputs> {
     const recoveryInputs = new RecoveryInputs();
+    const walDirs = inputs.flatMap((input) => (input.isFile ? [] : resolve(input.walFiles.walDir)));
     try {
       // Ties are decided by name, so that the order of the arguments does not change the result.
       for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name))) {
         const count = recoveryInputs.databases.length;
-        await recoveryInputs.#add(input, pacer);
+        await recoveryInputs.#add(input, walDirs, pacer);
         for (const added of recoveryInputs.databases.slice(count))
           added.hasDamagedArchive = input.damage.some(countsAsDamage);
       }
@@ -120,12 +122,13 @@ export class RecoveryInputs implements Disposable {
     }
   }
 
-  async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
+  async #add(input: OpenedInput, walDirs: readonly string[], pacer: Pacer): Promise<void> {
     const { path, name } = input;
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
     if (input.isFile && databases.length > 0) {
       assertStopped(path);
-      if (memberAround(path) !== undefined)
+      const memberDir = memberAround(path);
+      if (memberDir !== undefined && !walDirs.includes(resolve(memberDir, 'wal')))
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
       const file = await InputDatabase.open(path, undefined, pacer);
       this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });
