@@ -6,6 +6,7 @@ import type { RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
 import { countRevisions } from '../state/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
+import type { Version } from '../store/versions.ts';
 
 export interface RecoverReport
   extends
@@ -17,6 +18,8 @@ export interface RecoverReport
   paths: string[];
   /** The inputs that can know a higher revision than the result, which a restore must exceed. */
   laterPaths: string[];
+  /** The etcd version that a restore must be written for, if the WAL has downgraded the cluster. */
+  downgradedVersion: Version | undefined;
   affected: AffectedGroup[];
   /** Undefined if only the plan was made. */
   backup: { path: string; sizeBytes: number; sha256: Uint8Array } | undefined;

@@ -31,7 +31,7 @@ import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import type { SchemaState } from '../store/schema/state.ts';
-import { compareVersions, knownVersion } from '../store/versions.ts';
+import { compareVersions, knownVersion, type Version } from '../store/versions.ts';
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
@@ -230,6 +230,7 @@ export async function openRecovery(
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
       laterPaths: recoveryInputs.namesBeyond(revision),
+      downgradedVersion: downgradedVersionOf(schema),
       verdict,
       limits: audit.limits,
       doubt: audit.doubt,
@@ -271,16 +272,19 @@ export async function openRecovery(
 }
 
 /** Returns a sentence for each flag that the restore of a result needs. */
-function restoreWarningsOf({ alarms, clusterVersion, storageVersion }: SchemaState): string[] {
+function restoreWarningsOf(schema: SchemaState): string[] {
   const warnings: string[] = [];
-  if (alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
+  if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
     warnings.push('alarm CORRUPT is active in the result, so restore needs --accept-loss');
-  const [cluster, storage] = [clusterVersion, storageVersion].map((one) => knownVersion(one ?? ''));
-  if (cluster && storage && compareVersions(cluster, storage) < 0)
-    warnings.push(
-      `the cluster was downgraded from etcd ${storage}, so restore needs --target-version ${cluster}`,
-    );
+  const version = downgradedVersionOf(schema);
+  if (version) warnings.push(`the cluster was downgraded, so restore needs --target-version ${version}`);
   return warnings;
+}
+
+/** Returns the cluster version if it is below the storage version. */
+function downgradedVersionOf({ clusterVersion, storageVersion }: SchemaState): Version | undefined {
+  const [cluster, storage] = [clusterVersion, storageVersion].map((one) => knownVersion(one ?? ''));
+  return cluster && storage && compareVersions(cluster, storage) < 0 ? cluster : undefined;
 }
 
 /** Throws `mvcc.future` if the inputs are whole, and end before the point that `until` names. */

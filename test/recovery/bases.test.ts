@@ -232,6 +232,7 @@ test('names the version for a restore if the WAL has downgraded the cluster', as
   const database = await member.commit();
   member.append({ downgradeInfoSet: { enabled: true, ver: '3.5.0' } });
   member.append({ clusterVersionSet: { ver: '3.5.0' } });
-  const { warnings } = await plan([await member.directory({ database })]);
+  const { downgradedVersion, warnings } = await plan([await member.directory({ database })]);
   assert.match(warnings.join(), /restore needs --target-version 3.5/);
+  assert.equal(downgradedVersion, '3.5');
 });

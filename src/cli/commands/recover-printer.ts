@@ -64,9 +64,10 @@ function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | un
 }
 
 function nextStep(report: RecoverReport): string {
-  const { backup, verdict, laterPaths } = report;
+  const { backup, verdict, laterPaths, downgradedVersion } = report;
+  const version = downgradedVersion ? ` --target-version ${downgradedVersion}` : '';
   if (lacksOnlyTail(report)) return `run it again with ${flagText('keep-tail')}`;
-  if (backup) return `restore it: ${restoreCommand(backup.path, laterPaths)}`;
+  if (backup) return `restore it: ${restoreCommand(backup.path, laterPaths)}${version}`;
   const write = 'add -o rescued.db to write the backup';
   return verdict === 'PARTIAL' ? `other members or backups as inputs may fill the gaps; ${write}` : write;
 }
