@@ -309,8 +309,7 @@ class LiveValues {
 
   /** Takes note of a put that can have written the current record, if damage explains their difference. */
   #noteResemblance(put: PutRequest, op: RequestOp, change: StoredChange): void {
-    const { createRevision, modRevision } = this.#record;
-    const fits = (lease: bigint): boolean => fitsRecord({ put, op }, { lease, createRevision, modRevision });
+    const fits = (lease: bigint): boolean => fitsRecord({ put, op }, this.#record, lease);
     if (differingPart(put, change) === 'lease') {
       const exists = (lease: bigint): boolean =>
         this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;

@@ -19,7 +19,8 @@ import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { quickPut } from '../../format/wal/quick-put.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
-import { rangeOf } from '../../store/mvcc/store.ts';
+import type { RecordView } from '../../store/mvcc/record.ts';
+import { rangeOf, scanOf } from '../../store/mvcc/store.ts';
 import { keyOfChange, type StoredChange } from './revisions.ts';
 
 /** The keys of a lease are not in the request, so a revocation is treated as a delete of any keys. */
@@ -235,38 +236,38 @@ export function isDamagedCopy(written: Uint8Array, stored: Uint8Array): boolean 
   return damageBetween(written, stored) !== undefined || hasReplacedSectors(written, stored);
 }
 
+interface GuardedPut {
+  put: PutRequest;
+  /** The whole operation that contains the put. */
+  op: RequestOp;
+}
+
+/** The fields of a record that a guard can compare, besides its value and lease. */
+type RecordRevisions = Pick<RecordView, 'createRevision' | 'modRevision' | 'version'>;
+
+/** Returns the guards that must hold for a put to be applied. Those of nested transactions are ignored. */
+function guardsOf({ put, op: { requestTxn: txn } }: GuardedPut): Compare[] {
+  return txn?.success.some(({ requestPut }) => requestPut === put) ? txn.compare : [];
+}
+
 /**
  * Returns whether a put can have written a record, apart from its key and value: they have the same lease, no guard
- * compares a value, and a guard on the mod revision fits the record. Any other put that resembles the record has probably failed.
+ * compares a value, and none excludes the record. Any other put that resembles the record has probably failed.
  */
-export function fitsRecord(
-  { put, op }: { put: PutRequest; op: RequestOp },
-  record: { lease: bigint; createRevision: number; modRevision: number },
-): boolean {
-  const { lease, createRevision, modRevision } = record;
-  const fits = ({ key, target, result, ...guard }: Compare): boolean => {
-    if (target === COMPARE_TARGET.value) return false;
-    if (result !== COMPARE_RESULT.equal || compareBytes(key, put.key) !== 0) return true;
-    if (target !== COMPARE_TARGET.mod) return true;
-    const seen = Number(guard.modRevision ?? 0n);
-    return seen === 0 ? createRevision === modRevision : createRevision <= seen && seen < modRevision;
-  };
-  const { compare = [], success = [] } = op.requestTxn ?? {};
-  const isOnSuccess = success.some(({ requestPut }) => requestPut === put);
-  return (put.ignoreLease || put.lease === lease) && (!isOnSuccess || compare.every(fits));
+export function fitsRecord(write: GuardedPut, record: RecordRevisions, lease: bigint): boolean {
+  const hasLease = write.put.ignoreLease || write.put.lease === lease;
+  const comparesValue = guardsOf(write).some(({ target }) => target === COMPARE_TARGET.value);
+  return hasLease && !comparesValue && !excludesRecord(write, record);
 }
 
 /** Returns whether a guard on the key shows that `put` cannot have written the record. */
-export function excludesRecord(
-  { put, op }: { put: PutRequest; op: RequestOp },
-  record: { createRevision: number; modRevision: number; version: number },
-): boolean {
-  const { compare = [], success = [] } = op.requestTxn ?? {};
-  const isOnSuccess = success.some(({ requestPut }) => requestPut === put);
+export function excludesRecord({ put, op }: GuardedPut, record: RecordRevisions): boolean {
+  const deletesKey = ({ requestDeleteRange: range }: RequestOp): boolean =>
+    range !== undefined && isInRange(put.key, scanOf(range));
   // The transaction may delete the key before it puts it.
-  if (!isOnSuccess || flatten(op).some(({ requestDeleteRange }) => requestDeleteRange)) return false;
+  if (op.requestTxn?.success.flatMap(flatten).some(deletesKey)) return false;
   const isNew = record.version === 1;
-  return compare.some(({ key, rangeEnd, target, result, ...guard }) => {
+  return guardsOf({ put, op }).some(({ key, rangeEnd, target, result, ...guard }) => {
     if (result !== COMPARE_RESULT.equal || rangeEnd.length > 0 || compareBytes(key, put.key) !== 0)
       return false;
     if (target === COMPARE_TARGET.version) return Number(guard.version ?? 0n) !== record.version - 1;
@@ -279,9 +280,8 @@ export function excludesRecord(
 }
 
 /** Returns the mod revision that its key must have for `put` to be applied, if a guard names one. */
-export function revisionBefore(put: PutRequest, { requestTxn: txn }: RequestOp): number | undefined {
-  const guards = txn?.success.some(({ requestPut }) => requestPut === put) ? txn.compare : [];
-  return guards
+export function revisionBefore(put: PutRequest, op: RequestOp): number | undefined {
+  return guardsOf({ put, op })
     .filter(({ key }) => compareBytes(key, put.key) === 0)
     .map(expectedRevisionOf)
     .find((revision) => revision !== undefined);

@@ -177,7 +177,7 @@ async function findAltered(
     const revisionMin = later.revision - (later.index - index);
     for (const record of shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? [])) {
       if (record.revision <= before) continue;
-      const { key, value, lease, createRevision } = stored(record);
+      const { key, value, lease, createRevision, version } = stored(record);
       const isDistinctive = value.length >= DISTINCTIVE_BYTES;
       const isDamaged =
         name === record.key &&
@@ -186,7 +186,7 @@ async function findAltered(
       if (isDamaged) resembling.add(name);
       if (record.revision > revisionMax || (record.revision < revisionMin && !isCertain)) continue;
       const isInSpan = (first < record.revision || isCertain) && record.revision <= last;
-      const isPossible = fitsRecord(write, { lease, createRevision, modRevision: record.revision });
+      const isPossible = fitsRecord(write, { createRevision, version, modRevision: record.revision }, lease);
       const fits = isDistinctive && isPossible;
       // Only a lost entry could show that this put has failed, and that the record is older.
       const mayBeFirstWrite = span.followsDamage && isPossible && record.revision <= last;
