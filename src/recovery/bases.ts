@@ -58,7 +58,7 @@ export interface RecoveryBase {
 /** A base before it is checked. */
 export interface BaseCandidate extends Pick<RecoveryBase, 'revision' | 'compactRevision'> {
   point: AppliedPoint;
-  /** The WAL of its directory, if this is the live tree and that WAL holds its last entry. */
+  /** The WAL of its directory, if this is the live tree and that WAL holds its last entry or the next one. */
   ownWal?: EffectiveWal | undefined;
   /** Returns undefined if the state is damaged, or disagrees with another input. */
   open(): Promise<RecoveryBase | undefined>;
@@ -146,7 +146,8 @@ async function candidateOf(
   const ownWal = tree === database.live ? database.member?.wal?.wal : undefined;
   return {
     ...state,
-    ownWal: ownWal?.termAt(point.index) === undefined ? undefined : ownWal,
+    ownWal:
+      (ownWal?.termAt(point.index) ?? ownWal?.termAt(point.index + 1)) === undefined ? undefined : ownWal,
     open: once(open),
   };
 }
