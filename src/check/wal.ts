@@ -2,7 +2,7 @@
  * The layer `log` of verify: checks the WAL segments and their CRC chain, the raft snapshots, and that WAL, snapshots
  * and database belong together.
  */
-import { join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { entrySize, listNames, pathExists } from '../bytes/disk/directory.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
@@ -15,6 +15,7 @@ import {
   type Severity,
   ToolError,
 } from '../errors.ts';
+import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { envelope } from '../format/proto/snappb.ts';
 import { parseSnapName, receivedName, parseReceivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
@@ -139,6 +140,10 @@ type Found = (code: ErrorCode, severity: Severity, message: string, file?: strin
 
 /** Reports a directory at which etcd exits before it reads the data, and returns the reason. */
 function checkLayout({ memberDir }: WalPaths, found: Found): string | undefined {
+  if (memberDir !== undefined && basename(resolve(memberDir)) !== MEMBER_DIRECTORY) {
+    const message = 'etcd reads snap/ and wal/ only in a directory named member, and otherwise starts empty';
+    found('log.start', 'note', message, memberDir, 'move both into DATA-DIR/member before starting etcd');
+  }
   const { path, obstacle } = (memberDir !== undefined && findStrayDirectory(memberDir)) || {};
   if (obstacle !== undefined)
     found('log.start', 'fatal', `no server can start: ${obstacle}`, path, `move ${path} away`);
