@@ -104,7 +104,9 @@ export function describeVerdict({
     ...(entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : []),
     ...(keyCount > 0 ? [`${plural(keyCount, 'key')} uncertain`] : []),
   ];
-  return `${head} (${amounts.join(', ') || LOSS_KINDS[losses[0]!.kind]})`;
+  if (amounts.length === 0) return `${head} (${LOSS_KINDS[losses[0]!.kind]})`;
+  const besidesKeys = losses.some(({ kind }) => kind === 'bucket') ? `; ${LOSS_KINDS.bucket}` : '';
+  return `${head} (${amounts.join(', ')}${besidesKeys})`;
 }
 
 /** Returns whether `--keep-tail` would avoid every loss. */

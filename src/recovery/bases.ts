@@ -13,6 +13,7 @@ import type { EffectiveWal, WalEntry } from '../member/effective-wal.ts';
 import { certainEntries, isCertainSpan } from '../member/effective-wal.ts';
 import { replayEntries } from '../member/replay.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
+import { ACCOUNT_BUCKETS, findDifferentRow } from '../state/comparison.ts';
 import { type Anchor, findAnchors } from '../state/rebuild/anchors.ts';
 import { THROWAWAY_PASSWORD_COST } from '../store/apply/users.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
@@ -300,6 +301,13 @@ async function findDisagreement(
   const others = databases.filter(
     (other) => other !== database && other.live && !other.origin && other.member !== (database.member ?? 0),
   );
+  const backup =
+    database.digest === 'good' ? undefined : await findBackupWithOtherAccess(tree, others, readable);
+  if (backup)
+    return new CorruptError(
+      'agreement.state',
+      `its leases, users or roles differ from those of ${backup.name}`,
+    );
   for (const other of others.slice(0, COMPARED_MAX)) {
     const views = [tree, other.live!].map(({ source }) => new BoltView(source));
     const { equal, different, differentAtEnd } = await compareRecords(views[0]!, views[1]!, pacer);
@@ -324,6 +332,25 @@ async function findDisagreement(
     if (isChecksummed || other.damage) continue;
     if (!(await outvotes(tree, other, others, pacer))) return differsFrom(other);
     other.damage = differsFrom(database);
+  }
+  return undefined;
+}
+
+/** Returns a backup of the same entry that has a valid SHA-256, agrees with the WALs, and has other leases, users or roles. */
+async function findBackupWithOtherAccess(
+  { source, schema, index, revision }: StateTree,
+  databases: readonly InputDatabase[],
+  readable: ReadableInputs,
+): Promise<InputDatabase | undefined> {
+  // etcd 3.4 changes these rows without advancing its consistent index.
+  if (!schemaTraitsOf(schema).keepsBucketsCurrent) return undefined;
+  for (const other of databases) {
+    const live = other.live!;
+    if (live.index !== index || live.revision !== revision || live.schema.term !== schema.term) continue;
+    if (!(await other.check(readable.pacer)) || other.digest !== 'good') continue;
+    const views = [new BoltView(source), new BoltView(live.source)] as const;
+    if (!(await findDifferentRow(...views, ['lease', ...ACCOUNT_BUCKETS], readable.pacer))) continue;
+    if (!(await findWalContradiction(other, live, readable))) return other;
   }
   return undefined;
 }

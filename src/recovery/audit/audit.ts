@@ -93,6 +93,7 @@ async function auditClaim(
     ownWals: new Set(),
     absentWrites: new Map(),
     rivals: new Map(),
+    refuted: new Map(),
     losses: [],
     keys: [],
     limits: [],
@@ -136,7 +137,10 @@ async function auditClaim(
     doubt,
     guessedIndex,
     uncoveredCount,
-    damaged: setting.witnesses.databases.flatMap(({ name, damage }) => (damage ? { name, damage } : [])),
+    damaged: setting.witnesses.databases.flatMap((one) => {
+      const damage = one.damage ?? audit.refuted.get(one);
+      return damage ? { name: one.name, damage } : [];
+    }),
     isExact: isExact && isProven,
     source,
   };

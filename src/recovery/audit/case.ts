@@ -52,6 +52,8 @@ export interface AuditCase {
   uncoveredRevisions?: Set<number> | undefined;
   /** The databases that are later than the result, or of another history. */
   rivals: Map<DatabaseWitness, 'later' | 'foreign'>;
+  /** The databases without damage of their own that a WAL refutes, each with the contradiction. */
+  refuted: Map<DatabaseWitness, string>;
   /** Each loss makes the verdict PARTIAL. */
   losses: Loss[];
   keys: AffectedKey[];

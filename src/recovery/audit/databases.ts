@@ -1,10 +1,12 @@
 /** Places every database before or after the result, and requires that it agrees with the result or is explained. */
 import { isDeepStrictEqual } from 'node:util';
-import { compareBytes, fromLatin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { isDamagedCopy, v3RequestOf } from '../../check/agreement/writes.ts';
+import type { Finding } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
+import { keyValue } from '../../format/proto/mvccpb.ts';
+import { type AffectedKey, distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { endsInBump, lastWritesOf, leadsTo, shareMember, requestIn } from '../../state/shared-history.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import { type BackendView } from '../../store/backend/backend.ts';
@@ -306,6 +308,17 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
   const difference = await findAccessDifference(state, audit);
   if (conflicts.size === 0 && difference === undefined) {
+    // The result has no copy of what a compaction or later entries have replaced, but its WAL has.
+    const isEarlierBackup = database.isSealed && !database.origin && earlier === state;
+    const found = isEarlierBackup && (await findRefutation(database, state, audit));
+    if (found) {
+      losses.push({
+        kind: 'history',
+        message: `${database.name} is damaged or of another history: ${found.message}`,
+      });
+      await nameRivalKeys(state, 'other-history', audit);
+      return false;
+    }
     if (!(await isShownToPrecede(database, state, audit)))
       audit.limits.push(`nothing shows that ${database.name} is older, and not of a newer cluster`);
     return true;
@@ -313,7 +326,15 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   // Damage loses or alters rows. Only a member that was rolled back to a copy has other or later ones at an earlier entry.
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
   const isBranch = (isReordered && difference !== undefined) || (await hasForeignRecords(database, audit));
-  if (!isBranch && (await isRefutedByWal(database, state, audit))) return false;
+  // A branch contradicts the WAL as well. Only a common directory, or the form of the difference, shows damage instead.
+  const isOwn = database.member?.wal !== undefined && audit.ownWals.has(database.member.wal);
+  const mayBeDamage =
+    !isBranch && (isOwn || (difference === undefined && (await isAltered(database, conflicts, audit))));
+  const refutation = mayBeDamage ? await findRefutation(database, state, audit) : undefined;
+  if (refutation) {
+    audit.refuted.set(database, refutation.message);
+    return false;
+  }
   const kind = isReordered ? 'history' : 'bucket';
   if (difference !== undefined)
     losses.push({ kind, message: `${database.name} has ${difference} than the result` });
@@ -327,10 +348,17 @@ async function agrees(database: DatabaseWitness, audit: AuditCase, source: Prove
   // The WAL beside this database may have been applied to the source.
   if (isOtherHistory && database.member?.wal)
     nameKeysOf([database.member.wal], { after: source.index, upTo: result.index }, 'replayed', audit);
-  // Any unexplained difference can mean that this database is the later one.
-  for (const { key } of await findDisputedKeys(result.rows, [state.rows], pacer))
-    keys.push({ key, doubt: isOtherHistory ? 'conflict' : 'other-history' });
+  await nameRivalKeys(state, isOtherHistory ? 'conflict' : 'other-history', audit);
   return false;
+}
+
+/** Names the keys of which a state has another record. Any unexplained difference can mean that it is the later one. */
+async function nameRivalKeys(
+  { rows }: PlacedState,
+  doubt: AffectedKey['doubt'],
+  { result, keys, pacer }: AuditCase,
+): Promise<void> {
+  for (const { key } of await findDisputedKeys(result.rows, [rows], pacer)) keys.push({ key, doubt });
 }
 
 /** Returns whether a WAL or a common record ties a state to the result. A new cluster has a low revision too. */
@@ -425,21 +453,37 @@ function hasOtherTtl(state: PlacedState, { result, ownWals }: AuditCase): boolea
   return wal !== undefined && changed.size > 0;
 }
 
-/** Returns whether the database is of the result's history, but contradicts an entry with a valid CRC. */
-async function isRefutedByWal(
-  { member }: DatabaseWitness,
+/** Returns whether the database has a damaged copy of the result's record for each of these `latin1` keys. */
+async function isAltered(
+  database: DatabaseWitness,
+  keys: ReadonlySet<string>,
+  audit: AuditCase,
+): Promise<boolean> {
+  const unexplained = new Set(keys);
+  await comparePuts(database, audit, 0, ({ key, record, own, isEqual }) => {
+    if (isEqual || !own || !isDamagedCopy(own, record)) return;
+    unexplained.delete(key);
+    unexplained.delete(latin1(keyValue.decode(own).key));
+  });
+  return unexplained.size === 0;
+}
+
+/** Returns how the database contradicts an entry with a valid CRC, if it is of the result's history. */
+async function findRefutation(
+  { member, isSealed }: DatabaseWitness,
   state: PlacedState,
   { ownWals, pacer }: AuditCase,
-): Promise<boolean> {
+): Promise<Finding | undefined> {
   const lastWrites = lastWritesOf(state.rows, state.revision);
   for (const one of ownWals) {
-    const isTied = one === member?.wal || leadsTo(one.wal, lastWrites, state);
+    const isTied =
+      one === member?.wal || (isSealed && isFromStart(one.wal)) || leadsTo(one.wal, lastWrites, state);
     // Without a term, the database may have applied the entries that have replaced a tail.
     const isComparable = state.term !== undefined || state.index <= one.wal.commit;
     const found = isTied && isComparable ? await findContradiction(state, one, pacer) : undefined;
     // etcd 3.4 can have changed its leases after the end of another copy of the WAL.
     const mayBeLater = one !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;
-    if (found && !(mayBeLater && found.where.key === undefined)) return true;
+    if (found && !(mayBeLater && found.where.key === undefined)) return found;
   }
-  return false;
+  return undefined;
 }

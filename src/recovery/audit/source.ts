@@ -364,7 +364,14 @@ async function replayAndCompare(
     const count = plural(more.length + 1, 'request');
     const message = `etcd may have applied or rejected ${count}; the first is entry ${first.index} (${first.what}: ${first.reason})`;
     audit.guessedIndex = first.index;
-    return void losses.push({ kind: 'entries', message });
+    losses.push({ kind: 'entries', message });
+    const other = [first, ...more].find(({ what }) => !KEY_REQUESTS.includes(what));
+    if (other)
+      losses.push({
+        kind: 'bucket',
+        message: `leases, users or roles may be wrong from entry ${other.index} on`,
+      });
+    return undefined;
   }
   const refusedBy = (wanted: Restriction): number[] =>
     replayed!.rejected.flatMap(({ restriction, index }) => (restriction === wanted ? index : []));
