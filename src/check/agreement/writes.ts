@@ -245,7 +245,7 @@ interface GuardedPut {
 /** The fields of a record that a guard can compare, besides its value and lease. */
 type RecordRevisions = Pick<RecordView, 'createRevision' | 'modRevision' | 'version'>;
 
-/** Returns the guards that must hold for a put to be applied. Those of nested transactions are ignored. */
+/** Returns the guards that must hold for a put to be applied. The list is empty for a put in a nested transaction. */
 function guardsOf({ put, op: { requestTxn: txn } }: GuardedPut): Compare[] {
   return txn?.success.some(({ requestPut }) => requestPut === put) ? txn.compare : [];
 }
