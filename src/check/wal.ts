@@ -22,7 +22,7 @@ import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
-import { type WalPaths, memberDatabaseOf, findStrayDirectory } from '../member/paths.ts';
+import { type WalPaths, memberDatabaseOf, findStrayEntry } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
 import { RESTORE_TERM } from '../member/start.ts';
 import { endsInFullSegment, missingCommitted, scanWal } from '../member/wal-reading.ts';
@@ -138,13 +138,13 @@ type SkippedFiles = Map<string, WalCheckOptions['bytes'][number]>;
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
-/** Reports a directory at which etcd exits before it reads the data, and returns the reason. */
-function checkLayout({ memberDir }: WalPaths, found: Found): string | undefined {
+/** Reports a directory entry at which etcd exits before it reads the data, and returns the reason. */
+function checkLayout({ memberDir, walDir }: WalPaths, found: Found): string | undefined {
   if (memberDir !== undefined && basename(resolve(memberDir)) !== MEMBER_DIRECTORY) {
     const message = 'etcd reads snap/ and wal/ only in a directory named member, and otherwise starts empty';
     found('log.start', 'note', message, memberDir, 'move both into DATA-DIR/member before starting etcd');
   }
-  const { path, obstacle } = (memberDir !== undefined && findStrayDirectory(memberDir)) || {};
+  const { path, obstacle } = (memberDir !== undefined && findStrayEntry(memberDir, walDir)) || {};
   if (obstacle !== undefined)
     found('log.start', 'fatal', `no server can start: ${obstacle}`, path, `move ${path} away`);
   return obstacle;

@@ -1,7 +1,7 @@
 /** Determines the kind of input that a path names. */
 import { statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
+import { entryAt, isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
@@ -135,16 +135,19 @@ export function isDirectoryKind(kind: InputKind | 'unknown'): boolean {
 }
 
 /**
- * Returns a directory at which etcd exits before it reads the data. Source: etcd v3.6 server/etcdmain/etcd.go,
+ * Returns a directory entry at which etcd exits before it reads the data. Source: etcd v3.6 server/etcdmain/etcd.go,
  * server/etcdserver/api/snap/snapshotter.go.
  */
-export function findStrayDirectory(memberDir: string): { path: string; obstacle: string } | undefined {
+export function findStrayEntry(
+  memberDir: string,
+  walDir: string,
+): { path: string; obstacle: string } | undefined {
   const proxy = join(memberDir, '..', 'proxy');
   if (basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy))
     return { path: proxy, obstacle: 'the data directory also holds that of a proxy' };
   const snapDir = join(memberDir, SNAP_DIRECTORY);
-  const probes = [dirname(memberDir), memberDir, snapDir].map((folder) => join(folder, '.touch'));
-  const probe = probes.find(isDirectory);
+  const probes = [dirname(memberDir), memberDir, snapDir, walDir].map((folder) => join(folder, '.touch'));
+  const probe = probes.find((path) => entryAt(path) !== undefined && !isFile(path));
   if (probe !== undefined) return { path: probe, obstacle: 'etcd cannot write its test file .touch' };
   const path = listNames(snapDir)
     .flatMap((name) => (name.startsWith('db.tmp') ? join(snapDir, name) : []))

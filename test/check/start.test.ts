@@ -220,7 +220,7 @@ test('does not start from a raft snapshot of another cluster', async (t) => {
 });
 
 test('does not start if a directory has the name of the file that tests for write access', async (t) => {
-  for (const name of ['.touch', 'snap/.touch']) {
+  for (const name of ['../.touch', '.touch', 'snap/.touch', 'wal/.touch']) {
     const directory = scratch(t);
     mkdirSync(join(plantMember(directory, {}), name));
     const { starts } = await verify(directory);
