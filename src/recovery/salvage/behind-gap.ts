@@ -26,7 +26,7 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { AppliedPoint, MergedWal } from '../inputs/merged-wal.ts';
-import { REPLACED_LEASE_TTL, liftLaterRestrictions } from './small-buckets.ts';
+import { REPLACED_LEASE_TTL, liftLaterRestrictions, replaceLostLeases } from './small-buckets.ts';
 
 const BUMPED_REVISION_MAX = 2 ** 52;
 
@@ -97,6 +97,8 @@ export async function applyLeniently(
 ): Promise<{ keys: MvccStore; missing: RevisionRange[]; last: number }> {
   const keys = await MvccStore.open(rows, pacer);
   keys.pending?.finish();
+  // The leases can be those of a later entry. A revocation deletes only the keys of a lease that exists.
+  replaceLostLeases(rows, keys.leased());
   const applier = new Applier(rows, keys, { hasTerm: TRAITS[version].storesTerm });
   const rules = { ...REPLAY_RULES[targetVersion], dropsTxnReads: true };
   const guards = new Guards(keys, start);

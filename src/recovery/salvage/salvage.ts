@@ -317,7 +317,11 @@ async function treesOf(
   const marked = live && damage ? withStaleMark(live, older, { lacksWrites, hasWrongKeys }) : live;
   const brokenHistory = hasWrongKeys && damage.code === 'mvcc.history' ? damage.where : undefined;
   if (brokenHistory) database.contradictedKeys.add(brokenHistory.key!);
-  const reachable = [brokenHistory ? { ...marked!, brokenHistory } : marked, older].filter(
+  // The previous commit shares most pages with the live one. If it ends at the same record, it has the same stale page.
+  const isOlderStale = marked !== live && older?.revision === live?.revision;
+  const previous =
+    older && isOlderStale ? { ...older, isOpenEnded: true, revision: marked!.revision } : older;
+  const reachable = [brokenHistory ? { ...marked!, brokenHistory } : marked, previous].filter(
     (tree) => tree !== undefined,
   );
   if (isRootCertain && live!.damaged.size === 0) return { trees: reachable, by: 'tree' };
@@ -431,7 +435,14 @@ function placeEnd(
 ): HistoryEnd {
   const last = anchors.at(-1);
   if (!last) return historyEnd;
-  const isContradicted = databases.some(({ damage }) => damage && WRONG_INDEX_CODES.has(damage.code));
+  // Records after the end of a tree show that a stale page has lost the write, and that the index is right.
+  const isStale = ({ damage, live }: InputDatabase): boolean =>
+    damage?.code === 'agreement.lost-write' &&
+    live?.index === historyEnd.index &&
+    historyEnd.revision > live!.revision;
+  const isContradicted = databases.some(
+    (one) => one.damage && WRONG_INDEX_CODES.has(one.damage.code) && !isStale(one),
+  );
   // One anchor can be false, unless the index is in doubt anyway.
   const witness = anchors.at(databases[0]!.endsBeforeWal ? -1 : -2);
   const isOvertaken = historyEnd.index !== undefined && (witness?.index ?? 0) > historyEnd.index;
