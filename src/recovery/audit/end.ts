@@ -97,6 +97,9 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   );
   if (isReached && isProven) limits.push(...open);
   else open.forEach(later);
+  // A salvage may have taken the index from a page of before a restore, so the WAL's entries can be later after all.
+  if (!isReached && !isProven && open.length === 0 && wals.some(({ member }) => member))
+    later('no WAL reaches the last entry of the result');
   const reachedIds = wals.flatMap(({ wal }) =>
     wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
   );
