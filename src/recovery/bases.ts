@@ -21,7 +21,9 @@ import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
+import { startsHistory } from '../store/schema/origin.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
 import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
@@ -86,7 +88,7 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
   const candidates: BaseCandidate[] = [];
   for (const database of databases)
     for (const tree of [database.live, database.older])
-      if (tree?.index !== undefined && !tree.isOpenEnded)
+      if (tree?.index !== undefined && !tree.isOpenEnded && !repeatsEmptyBase(database, tree, wal))
         candidates.push(await candidateOf(database, tree, readable));
   candidates.sort((a, b) => b.revision - a.revision || b.point.index - a.point.index);
   // Its directory ties a member's database to the WAL, so it is the better base if the WAL leads as far.
@@ -105,6 +107,16 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
     candidates.push({ ...base, open: () => Promise.resolve(base) });
   }
   return candidates;
+}
+
+/** Returns whether an earlier result has no record that could tie it to a WAL, and the WAL leads to it on its own. */
+function repeatsEmptyBase(
+  { origin }: InputDatabase,
+  { revision, index }: StateTree,
+  wal: MergedWal,
+): boolean {
+  const isEmptyResult = origin !== undefined && !startsHistory(origin) && revision === EMPTY_STORE_REVISION;
+  return isEmptyResult && wal.isFromStart && wal.reach({ index: 0, term: undefined }) >= index!;
 }
 
 /** Returns the state before the first entry. `path` names it in the report. */
