@@ -190,7 +190,10 @@ async function findAltered(
       const fits = isDistinctive && isPossible;
       // Only a lost entry could show that this put has failed, and that the record is older.
       const mayBeFirstWrite = span.followsDamage && isPossible && record.revision <= last;
-      if (name === record.key && (isInSpan || (fits && isDamaged) || mayBeFirstWrite)) altered.add(name);
+      // After the last anchor, only an entry that the WAL lacks could have written the record instead.
+      const mayBeLastWrite = fits && next > 0 && next === anchors.length;
+      const mayBeWrite = isInSpan || (fits && isDamaged) || mayBeFirstWrite || mayBeLastWrite;
+      if (name === record.key && mayBeWrite) altered.add(name);
       const isPlaced = record.revision >= revisionMin && (isInSpan || fits);
       if (name !== record.key && isPlaced && damageBetween(put.key, key)) renamed.set(name, record.key);
     }
