@@ -37,7 +37,13 @@ export interface LossyHistory {
   index: number;
 }
 
+/** Size above which a record continues in an overflow page. */
+const PAGE_BYTES = 4096;
+
 const hasLostSector = ({ doubt }: FoundRecord): boolean => doubt === 'zero-sector';
+/** Nothing ties an overflow page to a leaf that only the page scan has found. */
+const mayBeAltered = (record: FoundRecord): boolean =>
+  hasLostSector(record) || (record.origin.by === 'page scan' && record.size > PAGE_BYTES);
 
 /** Returns one record for each key whose last write is probably lost. Its revision is one of the lost ones. */
 export async function estimateLostWrites(history: LossyHistory, job: LenientJob): Promise<Pair[]> {
@@ -70,7 +76,7 @@ export async function estimateLostWrites(history: LossyHistory, job: LenientJob)
 }
 
 /**
- * Returns the records of the contradicted `latin1` keys and those with a lost sector, each with the value of the put that it
+ * Returns the records of the contradicted `latin1` keys and those that may have a lost or stale part, each with the value of the put that it
  * is a damaged copy of.
  */
 export function repairValues(
@@ -79,11 +85,11 @@ export function repairValues(
   entries: Iterable<WalEntry>,
 ): Pair[] {
   const records = new Map<FoundRecord, Pair>();
-  for (const entry of contradicted.size > 0 || newest.some(hasLostSector) ? entries : []) {
+  for (const entry of contradicted.size > 0 || newest.some(mayBeAltered) ? entries : []) {
     for (const { requestPut: put } of flatten(writeIn(entry) ?? {})) {
       const record = put && newest[keys.find(put.key)];
       if (!put || !record || record.origin.by === 'WAL') continue;
-      if (!hasLostSector(record) && !contradicted.has(latin1(put.key))) continue;
+      if (!mayBeAltered(record) && !contradicted.has(latin1(put.key))) continue;
       const stored = keyValue.decode(readRecord(record));
       if (compareBytes(put.value, stored.value) === 0) records.delete(record);
       if (!isDamagedCopy(put.value, stored.value)) continue;
