@@ -97,9 +97,12 @@ export async function planRecovery(
   );
   // As in raft, a later term outranks the uncommitted entries of an earlier one.
   const isReplaced = earlier && !earlier.origin!.isLossy && (earlier.live?.schema.term ?? term) < term;
+  // A result without losses also outranks a plan with losses that reaches the same entry.
+  const isPlanWorse = plan?.claim.source === undefined && !earlier?.origin!.isLossy;
+  const [index, revision] = isPlanWorse ? [reached, plan?.base.revision] : [reached + 1, plan?.revision];
   // A restore numbers the entries anew, so a higher index alone does not make it later.
   const isEarlierAhead =
-    earlier && !isReplaced && indexOf(earlier) > reached && earlier.origin!.revision >= (plan?.revision ?? 0);
+    earlier && !isReplaced && indexOf(earlier) >= index && earlier.origin!.revision >= (revision ?? 0);
   const keepsPlan = plan !== undefined && (options.until !== undefined || !isEarlierAhead);
   const chosen = keepsPlan
     ? plan
