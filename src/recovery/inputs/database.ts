@@ -110,6 +110,11 @@ export class InputDatabase {
     return this.#metas?.pageSize ?? guessPageSize(this.lenient);
   }
 
+  /** Whether the file ends in a SHA-256. */
+  get hasDigest(): boolean {
+    return this.#metas !== undefined && readFileParts(this.lenient, this.#metas).digest !== undefined;
+  }
+
   /** Whether the live tree is certainly the newest one. A damaged or stale meta page may have pointed to a newer tree. */
   get isRootCertain(): boolean {
     const hasBothMetas = this.#metas?.slots.every(({ meta }) => meta !== undefined) ?? false;

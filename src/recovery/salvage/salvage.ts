@@ -166,6 +166,7 @@ export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
         trees.some(({ index }) => index !== undefined),
       ),
       ...small.losses,
+      ...(trees[0]?.damaged.size ? describeUnconfirmed(job.databases[0]!) : []),
       ...(isCut || job.wal.lastIndex > 0 ? [] : describeUnreached(set, trees, historyEnd)),
     ],
   };
@@ -212,6 +213,12 @@ function describeUnreached({ records }: RecordSet, trees: readonly StateTree[], 
   if (last > revision) return lost(`a page outside of the tree has revision ${last}`);
   const later = trees.find((tree) => tree.isOpenEnded && (tree.index ?? 0) > index);
   return later && !end.isOpenEnded ? lost(`the records up to entry ${later.index} are unreadable`) : [];
+}
+
+/** Returns a loss for a backup with a damaged small bucket. Its SHA-256 would have shown any other damage, and now cannot. */
+function describeUnconfirmed({ name, hasDigest, digest }: InputDatabase): Loss[] {
+  const message = `a value may be wrong or old: the SHA-256 of ${name} does not confirm its records`;
+  return hasDigest && digest !== 'good' ? [{ kind: 'values', message }] : [];
 }
 
 function describeHoles(
