@@ -261,7 +261,13 @@ async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): P
     return endsInBump(result.rows, result.revision) || canFollow(anchors.at(-1)!, result);
   if (anchors?.length && (committed || (await hasUniqueValue(anchors, audit)))) return true;
   // Without a common write, a conflict in the uncommitted entries may show another history.
-  return committed !== undefined && (await isEarlier(await replayMember(one, one.wal.lastIndex, audit)));
+  if (!committed || !(await isEarlier(await replayMember(one, one.wal.lastIndex, audit)))) return false;
+  // A new cluster contradicts nothing either. `databases.ts` states this limit for a member with an undamaged database.
+  const hasDatabase = audit.witnesses.databases.some(
+    ({ member, damage }) => member && member === one.member && !damage,
+  );
+  if (!hasDatabase) audit.limits.push(`nothing shows that ${one.name} is older, and not of a newer cluster`);
+  return true;
 }
 
 /** Returns whether an anchor has a value that no other record has. Another history can repeat the other values by chance. */
