@@ -11,6 +11,7 @@ import { type Finding, RefusedError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Segment } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { isNamedAsBackup } from '../../input/layouts.ts';
 import { listMemberFiles } from '../../input/member-files.ts';
 import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
@@ -131,6 +132,8 @@ export class RecoveryInputs implements Disposable {
       if (memberDir !== undefined && !walDirs.includes(resolve(memberDir, 'wal')))
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
       const file = await InputDatabase.open(path, undefined, pacer);
+      if (isNamedAsBackup(name) && file.live && !file.hasDigest)
+        this.warnings.push(`${name} is named like a backup, but has lost its SHA-256`);
       this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });
       return void this.databases.push(file);
     }
