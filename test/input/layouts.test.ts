@@ -9,6 +9,7 @@ import { drill } from '../../src/ops/drill.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
+import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
 import { tarOf } from '../support/archives.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
@@ -131,6 +132,19 @@ test('takes a data directory with a snapshot.db for a member', async (t) => {
   const folder = writeFiles(scratch(t), { 'snapshot.db': BACKUP });
   plantMember(folder);
   assert.equal((await verifyAll([folder])).backups[0]!.kind, 'data directory');
+});
+
+test('names a backup in a data directory as not checked', async (t) => {
+  const folder = writeFiles(scratch(t), { 'snapshot.db': BACKUP, 'notes.txt': Buffer.from('text') });
+  plantMember(folder);
+  const notices: string[] = [];
+  await verifySnapshot(folder, {}, plainContext({ notice: (text) => notices.push(text) }));
+  assert.deepEqual(notices, [`${folder}/snapshot.db is not checked: it is not a part of the member`]);
+});
+
+test('recover warns of a backup that has lost its SHA-256', async (t) => {
+  const folder = writeFiles(scratch(t), await LAYOUTS['OpenShift']!(BACKUP.subarray(0, -TRAILER_SIZE), 1));
+  assert.match((await recover([folder], {}, context)).warnings.join(), /has lost its SHA-256/);
 });
 
 test('defrag in place does not take the backup in a folder for a member', async (t) => {

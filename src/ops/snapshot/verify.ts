@@ -1,10 +1,13 @@
 /** `verify`: produces one report for each input. `bundle verify` and `wal verify` are spellings of it. */
+import { join, resolve } from 'node:path';
+import { listNames } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { assertBinaryCopy } from '../../check/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type ClusterMatch, isWalOnly, type Layer, type VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
+import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Context } from '../../input/context.ts';
 import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
 import { isNamedAsBackup } from '../../input/layouts.ts';
@@ -109,7 +112,18 @@ async function check(
     isAlarmDamage: options.isAlarmDamage ?? true,
     checkFacts: await loadFactCheck(input, options),
   });
+  if (report.kind === 'data directory') await noteOtherData(input);
   return reportForEngine(report, input);
+}
+
+/** Names the backups and copies beside `member`, which the verdict does not cover. */
+async function noteOtherData({ path, walDir, context }: OpenedInput): Promise<void> {
+  const others = listNames(path).filter((name) => name !== MEMBER_DIRECTORY);
+  if (others.length === 0) return;
+  const { mayHoldData } = await import('../../input/member-files.ts');
+  for (const other of others.map((name) => join(path, name)))
+    if (resolve(other) !== resolve(walDir ?? path) && mayHoldData(other))
+      context.notice?.(`${other} is not checked: it is not a part of the member`);
 }
 
 /** Returns the comparison with the manifest of a bundle. The manifest does not describe a WAL from `walDir`. */
