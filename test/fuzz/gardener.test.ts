@@ -135,13 +135,22 @@ class Cluster {
   }
 }
 
+/** Seeds and rounds that have failed. */
+const FIXED_ROUNDS = [
+  [3144281030, 578],
+  [11, 685],
+] as const;
 const USUAL_STEPS = ['delta', 'delta', 'delta', 'delta', 'write', 'full'] as const;
 const startsWith = (history: History, start: History): boolean => start.every((one, i) => history[i] === one);
 
 for (const isEventful of [false, true]) {
   test(`keeps its promises ${isEventful ? 'with' : 'without'} restores, compaction jobs and missing files`, async (t) => {
-    for (let round = 0; round < rounds(isEventful ? 2000 : 200); round++) {
-      const random = randomFor(SEED, Number(isEventful), round);
+    const drawn = Array.from(
+      { length: rounds(isEventful ? 2000 : 200) },
+      (_, round) => [SEED, round] as const,
+    );
+    for (const [seed, round] of [...(isEventful ? FIXED_ROUNDS : []), ...drawn]) {
+      const random = randomFor(seed, Number(isEventful), round);
       const cluster = new Cluster(random);
       const steps = [...USUAL_STEPS, ...(isEventful ? (['restore', 'compactionJob'] as const) : [])];
       cluster.write();
@@ -175,7 +184,7 @@ for (const isEventful of [false, true]) {
           `${file.name}${file.isRequired ? ' (restore)' : ''}${files.includes(file) ? '' : ' (missing)'}`,
       );
       const label = [
-        `seed ${SEED}, round ${round}, until ${JSON.stringify(until)}, revision ${report?.revision}`,
+        `seed ${seed}, round ${round}, until ${JSON.stringify(until)}, revision ${report?.revision}`,
         ...names,
       ].join('\n');
       if (!report || report.verdict === 'PARTIAL') {
@@ -192,10 +201,11 @@ for (const isEventful of [false, true]) {
       const isRight = ({ history }: (typeof matches)[number]): boolean => {
         if (!until) return startsWith(history, files.at(-1)!.history);
         if ('revision' in until) return report.revision === until.revision;
-        // Nothing shows that the last deltas before the point are missing.
-        const isStored = files.some(
-          (file) => file.timeSeconds > point.timeSeconds && startsWith(file.history, point.history),
-        );
+        // Nothing shows that the last deltas of a history are missing. A restore to an earlier state ends that history.
+        const later = files.filter(({ timeSeconds }) => timeSeconds > point.timeSeconds);
+        const hasPoint = (file: StoredFile): boolean => startsWith(file.history, point.history);
+        const first = later.find((file) => hasPoint(file) || file.isRequired);
+        const isStored = first !== undefined && hasPoint(first);
         const last = files.findLast(({ timeSeconds }) => timeSeconds <= point.timeSeconds)!;
         return isStored
           ? startsWith(history, point.history) && history.length === point.history.length

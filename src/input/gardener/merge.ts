@@ -13,10 +13,8 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, findingOf, ToolError } from '../../errors.ts';
 import { readParts } from '../../format/archive/reader.ts';
 import { assertDeltaDigest, type DeltaEvent, deltaRevisions } from '../../format/backup/delta.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
-import { newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { boltTarget, createFile } from '../../store/new-file.ts';
 import { rewrite, viewSource } from '../../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
@@ -38,6 +36,8 @@ import { DeltaHistory } from './history.ts';
 const DELTA_DOUBT = 'deltas hold only keys, so changes of users, roles and leases are missing';
 /** Time after which an upload counts as failed. */
 const UPLOAD_MS_MAX = 3_600_000;
+/** The names hold whole seconds. */
+const NAME_PRECISION_MS = 1000;
 
 export interface MergeOptions {
   /** The files to use, if not all of the folder. */
@@ -210,7 +210,7 @@ class Merge {
     );
     const losses = [
       ...fullDamage,
-      ...this.#lostEnd(file, revision, await this.#furthestFile(revision)),
+      ...this.#lostEnd(file, revision, await this.#laterFile(revision)),
       ...this.#lostUpload(history),
       ...this.#wentBack(file, history),
       ...this.#lostRestore(file),
@@ -338,25 +338,32 @@ class Merge {
     yield* deltaRevisions(content, path, signal);
   }
 
-  /** Returns the file with the highest revision within the limit. The next full backup is opened, because its name can be too low. */
-  async #furthestFile(revision: number): Promise<GardenerFile> {
+  /** Returns a file with a later revision that may be within the limit. Full backups are opened, because their names can be too low. */
+  async #laterFile(revision: number): Promise<GardenerFile | undefined> {
     const furthest = furthestFile(this.#files, this.#limit.timeMs);
-    const next = this.#files.fulls.find(({ timeMs }) => timeMs > this.#limit.timeMs);
-    if (!next || this.#nextMs !== undefined || furthest.revision > revision) return furthest;
-    try {
-      using database = openDatabase((await this.#job.open(next.path)).path);
-      return { ...next, revision: newestRevision(new BoltFile(database.source)) };
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      return furthest;
+    if (this.#nextMs === undefined && furthest.revision > revision) return furthest;
+    // If a full backup has the next revision before a delta dates it, that delta may be from after a restore.
+    const endMs = (this.#nextMs ?? Infinity) - NAME_PRECISION_MS;
+    const fulls = this.#files.fulls.filter(({ timeMs }) => this.#limit.timeMs < timeMs && timeMs <= endMs);
+    for (const full of fulls) {
+      if (full.revision > revision) return full;
+      try {
+        using database = openDatabase((await this.#job.open(full.path)).path);
+        using history = new DeltaHistory(database, this.#context.disk);
+        if (history.baseRevision > revision) return { ...full, revision: history.baseRevision };
+        // The result of a compaction job is stored late, so the cluster can have been further at its time.
+        if (history.compactRevision !== history.baseRevision) break;
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+      }
     }
+    return undefined;
   }
 
   /** Reports if a file has a later revision, within the limit. Returns the sentences. */
-  #lostEnd(full: GardenerFile, revision: number, furthest: GardenerFile): string[] {
+  #lostEnd(full: GardenerFile, revision: number, furthest: GardenerFile | undefined): string[] {
     const conflicts = this.#conflict === undefined ? [] : [this.#conflict];
-    if (this.#nextMs !== undefined || Math.min(furthest.revision, this.#limit.revision) <= revision)
-      return conflicts;
+    if (!furthest || this.#limit.revision <= revision) return conflicts;
     const reason =
       furthest.timeMs < full.timeMs
         ? 'it is older than the full backup, so the cluster may have been restored or wiped'
