@@ -61,7 +61,7 @@ export interface BackupReport {
   keptCount: number;
   /** Members that were passed over, and alarms. */
   warnings: string[];
-  /** Set if the backup is stored, but the job has failed after that: `backup.regressed`, or an error of pruning. */
+  /** Set if the backup is stored, but the job has failed after that: `backup.regressed`, `backup.unhealthy` or an error of pruning. */
   failure: ToolError | undefined;
   tookMs: number;
 }
@@ -73,6 +73,8 @@ interface Fetched extends BackupName {
   sizeBytes: number;
   /** The first finding of the check, if it is not a note. */
   damage: Finding | undefined;
+  /** Set if another member has other data, and may be the right one. */
+  dispute?: ToolError | undefined;
 }
 
 /**
@@ -146,7 +148,7 @@ async function fetchFromAny(
   { directory, warnings }: { directory: string; warnings: string[] },
   context: Context,
 ): Promise<Fetched> {
-  const { members, errors } = await chooseMembers(options, context.signal);
+  const { members, errors, dispute } = await chooseMembers(options, context.signal);
   let damaged: Fetched | undefined;
   for (const [index, member] of members.entries()) {
     const { endpoint, alarms } = member;
@@ -161,7 +163,7 @@ async function fetchFromAny(
     } else {
       warnings.push(...errors.map(({ message }) => `a member was passed over: ${message}`));
       warnings.push(...alarms.map((alarm) => `${endpoint} reports ${alarm}`));
-      return fetched;
+      return { ...fetched, dispute };
     }
     if (damaged?.path !== path) rmSync(path, { force: true });
   }
@@ -226,6 +228,7 @@ async function prune(
       hint: 'if the cluster was restored on purpose, move the backups with higher revisions elsewhere',
     });
   }
+  if (fetched.dispute) return fetched.dispute;
   try {
     for (const { path } of earlier.slice(keep - 1).reverse()) {
       new Pacer({ signal: context.signal }).check();

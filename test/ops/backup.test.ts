@@ -119,13 +119,14 @@ for (const [id, code] of [
     await (code ? assert.rejects(running, { code }) : assert.doesNotReject(running));
   });
 
-test('takes the later of two members that differ, and warns', async (t) => {
+test('takes the later of two members that differ, and prunes nothing', async (t) => {
   const [first, later] = await Promise.all(
     [{ revision: 4 }, { memberId: 2n }].map((over) => startBackupSource(t, over)),
   );
-  const { endpoint, warnings } = await run(first!, scratch(t), { fallbacks: [later!.endpoint] });
-  assert.equal(endpoint, later!.endpoint);
-  assert.match(warnings.join(), /no majority shows which is right/);
+  const folder = scratch(t);
+  await run(later!, folder);
+  const { endpoint, failure, pruned } = await run(first!, folder, { fallbacks: [later!.endpoint], keep: 1 });
+  assert.deepEqual([endpoint, failure?.code, pruned], [later!.endpoint, 'backup.unhealthy', []]);
 });
 
 test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {

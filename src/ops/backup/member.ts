@@ -1,6 +1,6 @@
 /** Chooses the members from which a backup may be taken. */
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
-import { type ErrorCode, ToolError } from '../../errors.ts';
+import { CorruptError, type ErrorCode, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 
@@ -69,14 +69,23 @@ export function failureOfMember(error: unknown): ToolError {
   throw error;
 }
 
+interface MemberChoice {
+  /** The healthy members in the order of the endpoints, with a corrupt one last. */
+  members: HealthyMember[];
+  /** One error for each member that was passed over. */
+  errors: ToolError[];
+  /** Set if the members differ without a majority. Any of their backups can then be the wrong one. */
+  dispute?: ToolError;
+}
+
 /**
- * Asks all endpoints, and returns the healthy members in their order, with a corrupt one last, and an error for each other one. A wiped member
- * can start a cluster of its own, so only the cluster with the most members counts, or else the one with more writes.
+ * Asks all endpoints. A wiped member can start a cluster of its own, so only the cluster with the most members counts,
+ * or else the one with more writes.
  */
 export async function chooseMembers(
   server: EndpointOptions,
   signal: AbortSignal | undefined,
-): Promise<{ members: HealthyMember[]; errors: ToolError[] }> {
+): Promise<MemberChoice> {
   const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
   const answers = await Promise.all(
     endpoints.map((endpoint) => probeMember({ ...server, endpoint }, signal).catch(failureOfMember)),
@@ -95,11 +104,10 @@ export async function chooseMembers(
   const { ranked, rivals } = await rankByAgreement(server, members, signal);
   for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
-  for (const { endpoint } of rivals) {
-    const message = `${endpoint} has other data than ${ranked[0]!.endpoint}, and no majority shows which is right`;
-    errors.push(new ToolError('backup.unhealthy', message));
-  }
-  return { members: ranked, errors };
+  if (rivals.length === 0) return { members: ranked, errors };
+  const message = `${rivals[0]!.endpoint} has other data than ${ranked[0]!.endpoint}, and no majority shows which is right, so nothing was pruned`;
+  const hint = 'compare all members with etcdkit ctl endpoint hashkv --cluster';
+  return { members: ranked, errors, dispute: new CorruptError('backup.unhealthy', message, { hint }) };
 }
 
 /** The answers of a member after all have been probed. Each is undefined if its request has failed. */
