@@ -118,6 +118,16 @@ class Cluster {
     this.#store('Full-0', sealed(databaseOf(history, revisionOf(history))), history);
   }
 
+  /** Like `compactionJob`, but a regular full backup is stored while the job runs. */
+  overtakenJob(): void {
+    const { history } = this.files.at(-1)!;
+    if (this.#random.chance(0.5)) this.delta();
+    this.write();
+    this.full();
+    this.#store('Full-0', sealed(databaseOf(history, revisionOf(history))), history);
+    this.delta();
+  }
+
   restore(): void {
     this.#become(this.#random.pick(this.files).history);
     this.full({ isRequired: true });
@@ -140,6 +150,7 @@ const FIXED_ROUNDS = [
   [3144281030, 578],
   [11, 685],
 ] as const;
+type Step = 'write' | 'delta' | 'full' | 'restore' | 'compactionJob' | 'overtakenJob';
 const USUAL_STEPS = ['delta', 'delta', 'delta', 'delta', 'write', 'full'] as const;
 const startsWith = (history: History, start: History): boolean => start.every((one, i) => history[i] === one);
 
@@ -152,9 +163,10 @@ for (const isEventful of [false, true]) {
     for (const [seed, round] of [...(isEventful ? FIXED_ROUNDS : []), ...drawn]) {
       const random = randomFor(seed, Number(isEventful), round);
       const cluster = new Cluster(random);
-      const steps = [...USUAL_STEPS, ...(isEventful ? (['restore', 'compactionJob'] as const) : [])];
+      const steps: Step[] = [...USUAL_STEPS, ...(isEventful ? (['restore', 'compactionJob'] as const) : [])];
       cluster.write();
       cluster.full();
+      if (round % 4 === 3) steps.push('overtakenJob');
       for (let count = 1 + random.below(8); count > 0; count--) cluster[random.pick(steps)]();
       const files = cluster.files.filter(
         ({ isRequired }) => !isEventful || isRequired || random.chance(0.85),

@@ -49,6 +49,12 @@ export interface GardenerLimit {
   timeMs: number;
 }
 
+/** The revisions that were read from a full backup. */
+interface FullState {
+  baseRevision: number;
+  compactRevision: number;
+}
+
 /** Returns the full backups to start from, best first. The list is empty for a time before the oldest. */
 export function fullsToTry(
   { fulls, deltas }: GardenerFiles,
@@ -74,7 +80,7 @@ export function fullsToTry(
  */
 export function deltasAfter(
   full: GardenerFile,
-  { baseRevision: revision, compactRevision }: { baseRevision: number; compactRevision: number },
+  { baseRevision: revision, compactRevision }: FullState,
   { fulls, deltas, abandoned }: GardenerFiles,
 ): GardenerFile[] {
   const nextMs = fulls.find(({ timeMs }) => timeMs > full.timeMs)?.timeMs ?? Infinity;
@@ -91,6 +97,21 @@ export function deltasAfter(
   const [first] = inOrder([...later, ...lost]).filter((delta) => delta.revision > revision);
   if (first && first.timeMs > nextMs) return [];
   return inOrder(first && first.firstRevision > revision + 1 ? [...earlier, ...later] : later);
+}
+
+/**
+ * Returns whether a full backup is the result of a compaction job during which a regular full backup was stored. The
+ * next delta then continues the regular one.
+ */
+export function isOvertaken(
+  full: GardenerFile,
+  { baseRevision, compactRevision }: FullState,
+  { fulls, deltas }: GardenerFiles,
+): boolean {
+  const [before, after] = [-1, 1].map((step) => fulls[fulls.indexOf(full) + step]);
+  const next = deltas.find(({ timeMs }) => full.timeMs <= timeMs && timeMs < (after?.timeMs ?? Infinity));
+  const isContinued = (next?.firstRevision ?? 0) > baseRevision + 1;
+  return compactRevision === baseRevision && isContinued && (before?.revision ?? 0) > baseRevision;
 }
 
 /** Returns the file with the highest revision that may be from before `timeMs`. */

@@ -45,7 +45,7 @@ export class DeltaHistory implements Disposable {
   readonly baseRevision: number;
   /** Revision at which the full backup is compacted, or −1. */
   readonly compactRevision: number;
-  /** Revision of the last event that is part of the history. */
+  /** Revision of the last event that is part of the history. Lowering it drops the later events. */
   revision: number;
   readonly #base: BoltView;
   readonly #disk: Disk;
@@ -103,11 +103,8 @@ export class DeltaHistory implements Disposable {
     return true;
   }
 
-  /**
-   * Ends the history before the first event that does not continue its key, and returns the revision of that event.
-   * That event is of another cluster, or from before a restore.
-   */
-  async cutAtConflict(pacer: Pacer): Promise<number | undefined> {
+  /** Returns the revision of the first event that does not continue its key. It is of another cluster or another history. */
+  async findConflict(pacer: Pacer): Promise<number | undefined> {
     const live = new Map<string, { createRevision: number; version: number }>();
     let conflict: number | undefined;
     await eachRecord({ scan: () => this.#records() }, { pacer }, (record, { value }) => {
@@ -121,7 +118,6 @@ export class DeltaHistory implements Disposable {
       else live.set(key, { createRevision, version });
       return conflict === undefined;
     });
-    if (conflict !== undefined) this.revision = conflict - 1;
     return conflict;
   }
 

@@ -30,6 +30,7 @@ import {
   type GardenerFiles,
   gardenerFilesOf,
   type GardenerLimit,
+  isOvertaken,
 } from './files.ts';
 import { DeltaHistory } from './history.ts';
 
@@ -94,7 +95,7 @@ export async function mergeGardener(job: MergeJob, context: Context): Promise<Me
     merge.findings.push(...(plain?.damage ?? []));
     fallback ??= plain?.path;
     const base = plain && (await merge.openBase(file, plain.path));
-    if (base && merge.isCompactedBeyondLimit(base) && file !== candidates.at(-1)) {
+    if (base && merge.isPassedOver(base) && file !== candidates.at(-1)) {
       base[Symbol.dispose]();
       continue;
     }
@@ -158,8 +159,9 @@ class Merge {
     );
   }
 
-  isCompactedBeyondLimit({ history }: Base): boolean {
-    return history.compactRevision > this.#limit.revision;
+  /** Returns whether an earlier full backup is the better start. */
+  isPassedOver({ file, history }: Base): boolean {
+    return history.compactRevision > this.#limit.revision || isOvertaken(file, history, this.#files);
   }
 
   /** Records an error about the content of a file, and rethrows any other error. */
@@ -254,27 +256,39 @@ class Merge {
     const problems: Array<{ finding: Finding; delta: GardenerFile }> = [];
     const used = deltasAfter(full, history, this.#files);
     const deltas = [...new Set([...used, ...this.#files.deltas])];
+    const applied: Array<{ delta: GardenerFile; revisionBefore: number }> = [];
+    const conflicting: GardenerFile[] = [];
+    // A delta that contradicts the result is of another history, and so are those beyond it in time.
+    const isOfOtherHistory = ({ timeMs }: GardenerFile): boolean =>
+      conflicting.some((one) =>
+        one.timeMs >= Math.max(full.timeMs, this.#lastUsedMs) ? timeMs >= one.timeMs : timeMs <= one.timeMs,
+      );
     for (const [index, delta] of deltas.entries()) {
       // Only a delta from after the next full backup could fill a gap, and it may be from after a restore.
       const isBehindGap = until !== undefined && problems.some(({ finding }) => finding.code === 'delta.gap');
       // Any delta with a revision of the result can contradict it.
       const isRelevant = !this.#isAtLimit(history) || delta.firstRevision <= history.revision;
-      const isNeeded = index < used.length && isRelevant && !isBehindGap;
+      const isNeeded = index < used.length && isRelevant && !isBehindGap && !isOfOtherHistory(delta);
       if (!isNeeded && !checksAllDeltas) continue;
       progress?.(index, deltas.length);
       const report = (finding: Finding): void => void problems.push({ finding, delta });
+      applied.push({ delta, revisionBefore: history.revision });
       try {
         for await (const events of this.#read(delta, report)) if (isNeeded) this.#add(events, history, delta);
       } catch (error) {
         if (!(error instanceof CorruptError)) throw error;
         report(findingOf(error));
+        if (error.code === 'delta.conflict') conflicting.push(delta);
       }
     }
-    const conflict = await history.cutAtConflict(this.#pacer);
+    const conflict = await history.findConflict(this.#pacer);
     if (conflict !== undefined) {
       this.#nextMs = undefined;
-      const delta = used.find(({ revision }) => revision >= conflict) ?? used.at(-1)!;
-      const message = `revision ${conflict} in ${delta.path} does not continue the history of its keys`;
+      const { delta, revisionBefore } = applied.findLast((one) => one.revisionBefore < conflict)!;
+      history.revision = revisionBefore;
+      const doubt =
+        revisionBefore > history.baseRevision ? ', so the deltas before it may mix two histories' : '';
+      const message = `revision ${conflict} in ${delta.path} does not continue the history of its keys${doubt}`;
       problems.push({ finding: { code: 'delta.conflict', severity: 'lossy', message, where: {} }, delta });
     }
     const firstGap = problems.find(({ finding }) => finding.code === 'delta.gap');

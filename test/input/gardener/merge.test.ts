@@ -138,7 +138,7 @@ const ROWS: readonly Row[] = [
     'a differing part of the full backup',
     [full(5), later({ ...delta(5, 5, [eventAt(5, 'x')]), ...delta(6, 6) })],
     'damage',
-    'PARTIAL 6',
+    'PARTIAL 5',
   ],
   [
     'a differing row that a compaction has kept',
@@ -202,7 +202,7 @@ const ROWS: readonly Row[] = [
     'a delta of another history',
     [full(5), delta(6, 7, [eventAt(6), { ...eventAt(7), key: text('k2') }])],
     'damage',
-    'PARTIAL 6',
+    'PARTIAL 5',
   ],
   ['a changed value in the only full backup', [full(5, changeValue), delta(6, 9)], 'damage', 'PARTIAL 9'],
   [
@@ -221,6 +221,12 @@ const ROWS: readonly Row[] = [
   [
     'the late result of a compaction job',
     [later(compacted(5)), delta(6, 7), later(delta(8, 9))],
+    'good',
+    'CONSISTENT 9',
+  ],
+  [
+    'a full backup that has overtaken a compaction job',
+    [full(3), delta(4, 5), full(7), later({ ...compacted(5), ...delta(8, 9) })],
     'good',
     'CONSISTENT 9',
   ],
