@@ -212,7 +212,7 @@ class Merge {
     );
     const losses = [
       ...fullDamage,
-      ...this.#lostEnd(file, revision, await this.#laterFile(revision)),
+      ...this.#lostEnd(file, revision, await this.#laterFile(file, revision)),
       ...this.#lostUpload(history),
       ...this.#wentBack(file, history),
       ...this.#lostRestore(file),
@@ -353,11 +353,17 @@ class Merge {
   }
 
   /** Returns a file with a later revision that may be within the limit. Full backups are opened, because their names can be too low. */
-  async #laterFile(revision: number): Promise<GardenerFile | undefined> {
+  async #laterFile(base: GardenerFile, revision: number): Promise<GardenerFile | undefined> {
     const furthest = furthestFile(this.#files, this.#limit.timeMs);
     if (this.#nextMs === undefined && furthest.revision > revision) return furthest;
-    // If a full backup has the next revision before a delta dates it, that delta may be from after a restore.
+    // If a file has the next revision before the time that a delta gives it, that delta is from after a restore.
     const endMs = (this.#nextMs ?? Infinity) - NAME_PRECISION_MS;
+    const { deltas, abandoned } = this.#files;
+    const between = [...deltas, ...abandoned].filter(
+      ({ timeMs }) => base.timeMs <= timeMs && timeMs <= endMs,
+    );
+    const earlier = this.#nextMs === undefined ? undefined : between.find((one) => one.revision > revision);
+    if (earlier) return earlier;
     const fulls = this.#files.fulls.filter(({ timeMs }) => this.#limit.timeMs < timeMs && timeMs <= endMs);
     for (const full of fulls) {
       if (full.revision > revision) return full;

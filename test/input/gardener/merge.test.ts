@@ -45,6 +45,11 @@ function eventAt(revision: number, value = 'payload'): TestEvent {
   };
 }
 
+const restoredEventAt = (revision: number): TestEvent => ({
+  ...eventAt(revision, 'x'),
+  timeSeconds: 100_000 + revision,
+});
+
 const range = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i);
 const recordsTo = (last: number) => range(2, last).map((main) => put(main, `k${main}`, { value: 'payload' }));
@@ -230,6 +235,17 @@ const ROWS: readonly Row[] = [
     'good',
     'CONSISTENT 9',
   ],
+  ...Object.entries({
+    'a cut delta': cut(delta(6, 8)),
+    'a delta behind a gap': delta(7, 8),
+    'an unfinished delta': chunked(delta(6, 8)),
+  }).map(([title, files]): Row => [
+    `a time in ${title}, before a restore`,
+    [full(5), files, later({ ...full(5), ...delta(6, 9, range(6, 9).map(restoredEventAt)) })],
+    title === 'a cut delta' ? 'damage' : 'good',
+    'PARTIAL 5',
+    at(7),
+  ]),
   [
     'a restored cluster behind its old history',
     [full(9), later(full(3)), later(delta(4, 5))],
