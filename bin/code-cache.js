@@ -1,7 +1,7 @@
 'use strict';
 // Runs the bundled program with V8's code cache, which saves parsing 2 MB on each start. The build writes the cache for
 // its own runtime. Other runtimes parse the program.
-const { existsSync, readFileSync, writeFileSync } = require('node:fs');
+const { closeSync, existsSync, fstatSync, openSync, readFileSync, readSync, writeFileSync } = require('node:fs');
 const { createRequire } = require('node:module');
 const { join } = require('node:path');
 const { Script } = require('node:vm');
@@ -11,10 +11,21 @@ const FOLDER = join(__dirname, '../dist/package');
 /** Wraps the program in a function. The two slashes turn its `#!` line into a comment. */
 const [HEAD, TAIL] = ['(function (require, __filename) {//', '\n})'].map((text) => Buffer.from(text));
 
+/** Reads the program into its wrapper. Each further copy of it would cost a millisecond. */
+function readWrapped(filename) {
+  const fd = openSync(filename);
+  const end = HEAD.length + fstatSync(fd).size;
+  const bytes = Buffer.allocUnsafe(end + TAIL.length);
+  for (let at = HEAD.copy(bytes), count = 1; at < end && count > 0; at += count) count = readSync(fd, bytes, at, end - at);
+  closeSync(fd);
+  TAIL.copy(bytes, end);
+  // The program is ASCII, and latin1 is the fastest way to decode it.
+  return bytes.toString('latin1');
+}
+
 function run(folder) {
   const [filename, cache] = ['etcdkit.cjs', CACHE].map((name) => join(folder, name));
-  // The program is ASCII, and latin1 is the fastest way to decode it.
-  const source = Buffer.concat([HEAD, readFileSync(filename), TAIL]).toString('latin1');
+  const source = readWrapped(filename);
   const script = new Script(source, { filename, cachedData: existsSync(cache) ? readFileSync(cache) : undefined });
   script.runInThisContext()(createRequire(filename), filename);
   return script;
