@@ -127,7 +127,8 @@ export async function listBackups(path: string, options: ListOptions, context: C
     const { folder, object } = await locate(path, context);
     if (!folder || folder.isMember) {
       const backups = [{ path, sizeBytes: object?.sizeBytes, modifiedMs: object?.modifiedMs }];
-      return { path, isFolder: false, backups, skipped: [] };
+      const beside = backupIn(folder);
+      return { path, isFolder: beside.length > 0, backups: [...backups, ...beside], skipped: [] };
     }
     const isExcluded = await loadMatcher(options.exclude);
     const list: BackupList = { path, isFolder: true, backups: [], skipped: [] };

@@ -139,7 +139,9 @@ test('names a backup in a data directory as not checked', async (t) => {
   plantMember(folder);
   const notices: string[] = [];
   await verifySnapshot(folder, {}, plainContext({ notice: (text) => notices.push(text) }));
-  assert.deepEqual(notices, [`${folder}/snapshot.db is not checked: it is not a part of the member`]);
+  assert.deepEqual(notices, [
+    `${folder}/snapshot.db is not a part of the member, so the member's verdict does not cover it`,
+  ]);
 });
 
 test('recover warns of a backup that has lost its SHA-256', async (t) => {
@@ -158,7 +160,8 @@ test('defrag in place does not take the backup in a folder for a member', async 
 test('checks the backup in a dated copy of a data directory', async (t) => {
   const folder = writeFiles(scratch(t), { 'etcd-2026-03-02_09:00:00/snapshot.db': Buffer.alloc(0) });
   plantMember(join(folder, 'etcd-2026-03-02_09:00:00'));
-  assert.equal(basename((await verifyAll([folder])).backups[0]!.path), 'snapshot.db');
+  for (const path of [folder, join(folder, 'etcd-2026-03-02_09:00:00')])
+    assert.equal(basename((await verifyAll([path])).backups[0]!.path), 'snapshot.db');
 });
 
 test('checks a file from the future besides the newest', async (t) => {

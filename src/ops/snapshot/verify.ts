@@ -123,7 +123,7 @@ async function noteOtherData({ path, walDir, context }: OpenedInput): Promise<vo
   const { mayHoldData } = await import('../../input/member-files.ts');
   for (const other of others.map((name) => join(path, name)))
     if (resolve(other) !== resolve(walDir ?? path) && mayHoldData(other))
-      context.notice?.(`${other} is not checked: it is not a part of the member`);
+      context.notice?.(`${other} is not a part of the member, so the member's verdict does not cover it`);
 }
 
 /** Returns the comparison with the manifest of a bundle. The manifest does not describe a WAL from `walDir`. */
