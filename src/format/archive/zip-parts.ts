@@ -6,6 +6,7 @@ import { crc32 } from 'node:zlib';
 import type * as Yauzl from 'yauzl';
 import { onDispose } from '../../bytes/closing.ts';
 import { type Extent, extentChunks, type Pace } from '../../bytes/disk/chunks.ts';
+import { layout, u16, u32 } from '../../bytes/memory/layout.ts';
 import { ToolError, UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
@@ -15,7 +16,7 @@ import { inflate } from './inflate.ts';
 import { partWithin } from './inner-part.ts';
 import { PartContent } from './part-content.ts';
 import type { Part } from './part.ts';
-import { zipRemains } from './zip-remains.ts';
+import { DESCRIPTOR_SIGNATURE, HAS_DESCRIPTOR, zipRemains } from './zip-remains.ts';
 
 const STORED = 0;
 const DEFLATED = 8;
@@ -106,22 +107,55 @@ function openZip(yauzl: typeof Yauzl, source: Extent): Promise<Yauzl.ZipFile> {
     }
   }
   // Names are checked here, because yauzl would reject the whole archive for one unsafe name.
-  return yauzl.fromRandomAccessReaderPromise(new Reader(), source.size, { decodeStrings: false });
+  return yauzl.fromRandomAccessReaderPromise(new Reader(), sizeWithoutPadding(source), {
+    decodeStrings: false,
+  });
+}
+
+const END = layout('zip end record', 22, {
+  signature: u32(0),
+  disks: u32(4),
+  counts: u32(8),
+  directoryBytes: u32(12),
+  directoryOffset: u32(16),
+  commentBytes: u16(20),
+});
+const END_SIGNATURE = 0x06054b50;
+const COMMENT_BYTES_MAX = 0xffff;
+
+/** Returns `size` bytes, with zeros for those beyond the end of the file. */
+function bytesAt(source: Extent, offset: number, size: number): Buffer {
+  const bytes = Buffer.alloc(size);
+  source.readInto(offset, bytes.subarray(0, Math.max(0, source.size - offset)));
+  return bytes;
+}
+
+/** bsdtar fills its last block with zeros if it writes to a pipe. */
+function sizeWithoutPadding(source: Extent): number {
+  const start = Math.max(0, source.size - END.size - COMMENT_BYTES_MAX);
+  const tail = bytesAt(source, start, source.size - start);
+  const at = tail.lastIndexOf('PK\u0005\u0006', -END.size, 'latin1');
+  const end = at < 0 ? Infinity : at + END.size + END.decode(tail.subarray(at)).commentBytes;
+  return end < tail.length && tail.subarray(end).every((byte) => byte === 0) ? start + end : source.size;
 }
 
 /**
  * Signatures of the records that may follow the last central directory entry: end record, zip64 end record and digital
  * signature. Any other record means that the stated entry count is too low, so that some entries are hidden.
  */
-const END_SIGNATURES = [0x06054b50, 0x06064b50, 0x05054b50];
+const END_SIGNATURES = [END_SIGNATURE, 0x06064b50, 0x05054b50];
 
 function assertAtEnd(source: Extent, archive: Archive, offset: number): void {
-  const signature = Buffer.alloc(4);
-  if (offset + signature.length <= source.size) source.readInto(offset, signature);
-  if (END_SIGNATURES.includes(signature.readUInt32LE())) return;
-  throw archive.corrupt('bundle.zip', 'the directory of the archive continues after its last entry', {
-    where: { offset },
-  });
+  const { signature, directoryOffset, directoryBytes } = END.decode(bytesAt(source, offset, END.size));
+  const where = { offset };
+  if (!END_SIGNATURES.includes(signature))
+    throw archive.corrupt('bundle.zip', 'the directory of the archive continues after its last entry', {
+      where,
+    });
+  if (signature === END_SIGNATURE && directoryOffset + directoryBytes !== offset)
+    throw archive.corrupt('bundle.zip', 'the directory of the archive does not have its stated size', {
+      where,
+    });
 }
 
 function zipError(error: unknown, archive: Archive, offset: number): unknown {
@@ -205,6 +239,15 @@ async function* contentOf(
       where: { offset: at },
     });
   }
+  // Go's archive/zip, with which k3s restores, rejects an entry if this second copy is wrong.
+  const descriptor = bytesAt(source, to, 8);
+  const repeated = descriptor.readUInt32LE(
+    descriptor.toString('latin1', 0, 4) === DESCRIPTOR_SIGNATURE ? 4 : 0,
+  );
+  if ((entry.generalPurposeBitFlag & HAS_DESCRIPTOR) !== 0 && repeated !== checksum)
+    throw archive.corrupt('bundle.zip', 'the data descriptor of an entry has a wrong CRC-32', {
+      where: { offset: to },
+    });
 }
 
 async function* inflateExtent(

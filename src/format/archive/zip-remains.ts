@@ -28,7 +28,7 @@ const HEADER = layout('zip entry', 30, {
 const SIGNATURE = 0x04034b50;
 const ENCRYPTED = 1;
 /** Flag for a data descriptor: streaming writers store the checksum and sizes after the content. */
-const IS_TOLD_BEHIND = 8;
+export const HAS_DESCRIPTOR = 8;
 const STORED = 0;
 const DEFLATED = 8;
 
@@ -59,7 +59,7 @@ export async function* zipRemains(input: ChunkReader, archive: Archive): AsyncGe
 /** Returns whether the header belongs to an entry whose end can be found. */
 function isReadable({ signature, flags, method }: Header): boolean {
   if (signature !== SIGNATURE || (flags & ENCRYPTED) !== 0) return false;
-  return method === DEFLATED || (method === STORED && (flags & IS_TOLD_BEHIND) === 0);
+  return method === DEFLATED || (method === STORED && (flags & HAS_DESCRIPTOR) === 0);
 }
 
 async function* contentOf(input: ChunkReader, archive: Archive, header: Header): AsyncGenerator<Uint8Array> {
@@ -70,8 +70,8 @@ async function* contentOf(input: ChunkReader, archive: Archive, header: Header):
     yield chunk;
   }
   const where = { offset: input.position };
-  const isTold = (header.flags & IS_TOLD_BEHIND) === 0;
-  if (checksum !== (isTold ? header.checksum : await takeChecksum(input)))
+  const isInHeader = (header.flags & HAS_DESCRIPTOR) === 0;
+  if (checksum !== (isInHeader ? header.checksum : await takeChecksum(input)))
     throw archive.corrupt('bundle.zip', 'the CRC-32 of an entry does not match its content', { where });
 }
 
@@ -88,7 +88,7 @@ async function* storedChunks(
   }
 }
 
-const TRAILER_SIGNATURE = 'PK\u0007\u0008';
+export const DESCRIPTOR_SIGNATURE = 'PK\u0007\u0008';
 
 /**
  * Consumes a data descriptor and returns its checksum. The descriptor has an optional signature, the checksum, and two
@@ -96,7 +96,7 @@ const TRAILER_SIGNATURE = 'PK\u0007\u0008';
  */
 async function takeChecksum(input: ChunkReader): Promise<number | undefined> {
   const start = Buffer.from(await input.peek(4)).toString('latin1');
-  if (start === TRAILER_SIGNATURE) await input.take(4);
+  if (start === DESCRIPTOR_SIGNATURE) await input.take(4);
   const trailer = Buffer.from(await input.peek(24));
   if (trailer.length < 12) return undefined;
   const isNext = (at: number): boolean => trailer.toString('latin1', at, at + 2) === 'PK';

@@ -57,6 +57,14 @@ test('rejects content that contradicts the central directory', async (t) => {
   assert.equal(await codeOf(whole.subarray(0, -1)), 'bundle.truncated');
   assert.equal(await codeOf(whole.subarray(0, 30)), 'bundle.truncated');
   assert.equal(await codeOf(Buffer.concat([whole, Buffer.from('more')])), 'bundle.zip');
+  assert.equal(await codeOf(Buffer.concat([whole, Buffer.alloc(512)])), undefined);
+  const flipped = (at: number, bit: number): Buffer => Buffer.from(whole).fill(whole[at]! ^ bit, at, at + 1);
+  assert.equal(await codeOf(flipped(whole.length - 10, 1)), 'bundle.zip', 'size of the directory');
+  assert.equal(
+    await codeOf(flipped(whole.indexOf('PK\u0001\u0002') + 8, 8)),
+    'bundle.zip',
+    'missing descriptor',
+  );
 });
 
 test('reads the files of a zip without a central directory', async (t) => {
