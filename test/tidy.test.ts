@@ -18,9 +18,10 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   rpc: ['bytes', 'format'],
   client: ['bytes', 'format', 'rpc'],
   recovery: STORAGE,
-  ops: [...STORAGE, 'recovery', 'client'],
+  host: [...STORAGE, 'client'],
+  ops: [...STORAGE, 'recovery', 'client', 'host'],
   server: [...STORAGE, 'rpc'],
-  cli: [...STORAGE, 'recovery', 'rpc', 'client', 'ops', 'server'],
+  cli: [...STORAGE, 'recovery', 'rpc', 'client', 'host', 'ops', 'server'],
 };
 
 /** Folders or files that may import each package. */

@@ -5,7 +5,7 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { configOf } from '../../src/cli/serve/config.ts';
-import { isServeFlag, SERVE_FLAG_NAMES, SERVE_FLAGS } from '../../src/cli/serve/flags.ts';
+import { isServeFlag, SERVE_FLAG_NAMES, SERVE_FLAGS } from '../../src/host/settings/flags.ts';
 import { collectSettings } from '../../src/cli/serve/settings.ts';
 import { ToolError } from '../../src/errors.ts';
 import { planFirstMember } from '../../src/server/start/first-member.ts';

@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { judgeConfigFile } from '../../src/cli/serve/config-upgrade.ts';
-import { OWN_FLAGS, SERVE_FLAG_NAMES, type ServeFlag } from '../../src/cli/serve/flags.ts';
-import { gatesOf, isKnownTo } from '../../src/cli/serve/known-flags.ts';
+import { judgeConfigFile } from '../../src/host/settings/version-check.ts';
+import { OWN_FLAGS, SERVE_FLAG_NAMES, type ServeFlag } from '../../src/host/settings/flags.ts';
+import { gatesOf, isKnownTo } from '../../src/host/settings/known-flags.ts';
 import { runTool, skipReason } from './etcd.ts';
 import type { Target } from './upgrade-verdict.ts';
 

@@ -2,7 +2,7 @@
 import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { writeOut } from '../output.ts';
-import { SERVE_FLAGS } from '../serve/flags.ts';
+import { SERVE_FLAGS } from '../../host/settings/flags.ts';
 import { VERSION } from '../version.ts';
 import { printVersion } from './version.ts';
 

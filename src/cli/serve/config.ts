@@ -16,7 +16,7 @@ import {
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../flags.ts';
 import { readUntil } from '../until.ts';
-import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
+import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
 import { limitsFromSettings } from './limits.ts';
 import type { SettingNote, Settings } from './settings.ts';
 import { tlsNotes, tlsOf } from './tls-settings.ts';

@@ -3,7 +3,7 @@
  * (server/etcdmain/config.go), including their irregularities.
  */
 import { flagText } from '../flags.ts';
-import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
+import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
 
 /** Returns the warning for a flag that is set to `text`, or undefined if the flag is not deprecated. */
 export function deprecationOf(name: ServeFlag, text: string): string | undefined {

@@ -1,7 +1,7 @@
 /** Reads the settings that limit the resources of clients. */
 import { UsageError } from '../../errors.ts';
 import type { ServerConfig } from '../../server/config.ts';
-import type { ServeFlag } from './flags.ts';
+import type { ServeFlag } from '../../host/settings/flags.ts';
 import type { Settings } from './settings.ts';
 
 type Limits = Pick<

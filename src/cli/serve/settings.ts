@@ -6,7 +6,7 @@
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { DEFAULT_VERSION, SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText, flagValues } from '../flags.ts';
-import { readConfigFile, type Setting } from './config-file.ts';
+import { readConfigFile, type Setting } from '../../host/settings/config-file.ts';
 import { deprecationOf } from './deprecations.ts';
 import {
   isServeFlag,
@@ -15,8 +15,8 @@ import {
   SERVE_FLAGS,
   type ServeFlag,
   variableOf,
-} from './flags.ts';
-import { FLAG_RULES } from './known-flags.ts';
+} from '../../host/settings/flags.ts';
+import { FLAG_RULES } from '../../host/settings/known-flags.ts';
 
 /** A message to log once the logger exists. */
 export interface SettingNote {

@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { lookup, reverse } from 'node:dns/promises';
-import { dnsNamesOf, hasAddresses, isForHost } from './names.ts';
+import { dnsNamesOf, hasAddresses, isForHost } from '../../format/tls/names.ts';
 
 /** DNS lookups, replaceable in tests. */
 export interface Resolver {

@@ -2,7 +2,8 @@
 import type { Disk } from '../../bytes/disk/disk.ts';
 import type { ServerLog } from '../log.ts';
 import type { HandshakeStats } from '../transport/secure.ts';
-import { Certificates, type KeyPair, readKeyPair } from './certificates.ts';
+import { type KeyPair, readKeyPair } from '../../format/tls/files.ts';
+import { Certificates } from './certificates.ts';
 import { missingCipherSuites } from './cipher-suites.ts';
 import { Revocations } from './revocation.ts';
 import { keptSelfSigned, makeSelfSigned } from './self-signed.ts';

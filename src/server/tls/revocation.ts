@@ -7,7 +7,8 @@
 import { CorruptError } from '../../errors.ts';
 import type { ServerLog } from '../log.ts';
 import { readElement, readTagged, DER_TAG } from './der.ts';
-import { readConfigured, fileFingerprintOf } from './file-fingerprint.ts';
+import { readConfigured } from '../../format/tls/files.ts';
+import { fileFingerprintOf } from './file-fingerprint.ts';
 
 /** Returns the serial numbers, normalized by {@link serialOf}. Throws `server.tls` for a list that Go would reject. */
 export function readRevokedSerials(der: Uint8Array): Set<string> {

@@ -10,7 +10,7 @@ import type { Disk } from '../../bytes/disk/disk.ts';
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { addressOf } from '../../format/urls.ts';
 import type { ServerLog } from '../log.ts';
-import type { KeyPair } from './certificates.ts';
+import type { KeyPair } from '../../format/tls/files.ts';
 
 const YEAR_MS = 365 * 24 * 3600 * 1000;
 const DIRECTORY_MODE = 0o700;

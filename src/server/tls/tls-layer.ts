@@ -17,7 +17,7 @@ import { DEFAULT_LIMITS } from '../transport/limits.ts';
 import type { Deliver, HandshakeRefusal, HandshakeStats, SecureLayer } from '../transport/secure.ts';
 import type { Certificates } from './certificates.ts';
 import { addressRefusal } from './client-address.ts';
-import { isForHost } from './names.ts';
+import { isForHost } from '../../format/tls/names.ts';
 import type { Revocations } from './revocation.ts';
 import { isClientCertRequired, type TlsInfo } from './tls-info.ts';
 

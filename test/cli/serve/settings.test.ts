@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { isServeFlag, SERVE_FLAG_NAMES, SERVE_FLAGS } from '../../../src/cli/serve/flags.ts';
+import { isServeFlag, SERVE_FLAG_NAMES, SERVE_FLAGS } from '../../../src/host/settings/flags.ts';
 import { collectSettings } from '../../../src/cli/serve/settings.ts';
 import { UnsupportedError, UsageError } from '../../../src/errors.ts';
 import { scratch } from '../../support/scratch.ts';

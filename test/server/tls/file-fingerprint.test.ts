@@ -3,7 +3,8 @@ import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { readConfigured, fileFingerprintOf } from '../../../src/server/tls/file-fingerprint.ts';
+import { readConfigured } from '../../../src/format/tls/files.ts';
+import { fileFingerprintOf } from '../../../src/server/tls/file-fingerprint.ts';
 import { scratch } from '../../support/scratch.ts';
 
 test('changes the fingerprint when a file is written, replaced, relinked or removed', async (t) => {

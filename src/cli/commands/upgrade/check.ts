@@ -7,8 +7,8 @@ import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import type { ConfigVerdict } from '../../serve/config-upgrade.ts';
-import { describeLostFlags } from '../../serve/known-flags.ts';
+import type { ConfigVerdict } from '../../../host/settings/version-check.ts';
+import { describeLostFlags } from '../../../host/settings/known-flags.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { upgradeEntry, upgradeText } from './check-printer.ts';
 
@@ -52,7 +52,7 @@ async function run(call: UpgradeCall): Promise<ExitStatus> {
   const [path = ''] = call.operands;
   const to = flags.to!;
   const file = flags['config-file'];
-  const { judgeConfigFile } = await import('../../serve/config-upgrade.ts');
+  const { judgeConfigFile } = await import('../../../host/settings/version-check.ts');
   const config = file === undefined ? NO_FILE : judgeConfigFile(file, to);
   const options = {
     to,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { describeLostFlags, flagsLost, settingIn } from '../../../src/cli/serve/known-flags.ts';
+import { describeLostFlags, flagsLost, settingIn } from '../../../src/host/settings/known-flags.ts';
 import { CODES } from '../../../src/errors.ts';
 import { projectRoot } from '../../support/project.ts';
 

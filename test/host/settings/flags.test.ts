@@ -9,7 +9,7 @@ import {
   SERVE_FLAGS,
   type ServeFlag,
   variableOf,
-} from '../../../src/cli/serve/flags.ts';
+} from '../../../src/host/settings/flags.ts';
 import { GOLDEN_VARIABLE } from '../../support/golden.ts';
 import { projectRoot } from '../../support/project.ts';
 

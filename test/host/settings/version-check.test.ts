@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { type ConfigVerdict, judgeConfigFile } from '../../../src/cli/serve/config-upgrade.ts';
+import { type ConfigVerdict, judgeConfigFile } from '../../../src/host/settings/version-check.ts';
 import type { Version } from '../../../src/store/versions.ts';
 import { scratch } from '../../support/scratch.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pemBlocks } from '../../../src/server/tls/pem.ts';
+import { pemBlocks } from '../../../src/format/tls/pem.ts';
 
 test('reads blocks of any type with headers and CRLF, and ignores surrounding text', () => {
   const text = [

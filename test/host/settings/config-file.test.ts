@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { readConfigFile } from '../../../src/cli/serve/config-file.ts';
+import { readConfigFile } from '../../../src/host/settings/config-file.ts';
 import { scratch } from '../../support/scratch.ts';
 
 function read(t: TestContext, yaml: string): { texts: Record<string, string>; unknown: string[] } {

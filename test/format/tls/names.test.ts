@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import { dnsNamesOf, hasAddresses, isForHost } from '../../../src/server/tls/names.ts';
+import { dnsNamesOf, hasAddresses, isForHost } from '../../../src/format/tls/names.ts';
 import { Authority } from '../../support/authority.ts';
 
 const authority = await Authority.create();

@@ -1,0 +1,128 @@
+/** Reads key pairs and CA certificates as Go does, and with its messages. */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
+import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
+import { UsageError } from '../../errors.ts';
+import { pemBlocks } from './pem.ts';
+
+const wrong = (message: string, cause?: unknown): UsageError =>
+  new UsageError('server.config', message, { cause });
+
+/** A certificate chain and its private key, in PEM. */
+export interface KeyPair {
+  cert: string;
+  key: string;
+}
+
+/** Reads a key pair. Throws `server.config` with Go's message if it is invalid (crypto/tls `X509KeyPair`). */
+export function readKeyPair(certFile: string, keyFile: string): KeyPair {
+  const pair = {
+    cert: certificatesIn(readConfigured(certFile)),
+    key: keyIn(readConfigured(keyFile)),
+  };
+  const leaf = parseCertificate(pair.cert);
+  const key = parseKey(pair.key);
+  if (key.asymmetricKeyType !== leaf.publicKey.asymmetricKeyType)
+    throw wrong('tls: private key type does not match public key type');
+  if (!leaf.checkPrivateKey(key)) throw wrong('tls: private key does not match public key');
+  return pair;
+}
+
+function certificatesIn(content: Buffer): string {
+  const blocks = pemBlocks(content);
+  const found = blocks.filter(({ type }) => type === 'CERTIFICATE').map(({ text }) => text);
+  if (found.length > 0) return found.join('');
+  if (blocks.length === 0) throw wrong('tls: failed to find any PEM data in certificate input');
+  const types = blocks.map(({ type }) => type);
+  if (types.length === 1 && types[0]!.endsWith('PRIVATE KEY')) {
+    throw wrong(
+      'tls: failed to find certificate PEM data in certificate input, ' +
+        'but did find a private key; PEM inputs may have been switched',
+    );
+  }
+  throw wrong(
+    'tls: failed to find "CERTIFICATE" PEM block in certificate input after ' +
+      `skipping PEM blocks of the following types: [${types.join(' ')}]`,
+  );
+}
+
+function keyIn(content: Buffer): string {
+  const blocks = pemBlocks(content);
+  const found = blocks.find(({ type }) => type === 'PRIVATE KEY' || type.endsWith(' PRIVATE KEY'));
+  if (found) return found.text;
+  if (blocks.length === 0) throw wrong('tls: failed to find any PEM data in key input');
+  const types = blocks.map(({ type }) => type);
+  if (types.length === 1 && types[0] === 'CERTIFICATE')
+    throw wrong('tls: found a certificate rather than a key in the PEM for the private key');
+  throw wrong(
+    'tls: failed to find PEM block with type ending in "PRIVATE KEY" in key input ' +
+      `after skipping PEM blocks of the following types: [${types.join(' ')}]`,
+  );
+}
+
+function parseKey(pem: string): KeyObject {
+  try {
+    return createPrivateKey(pem);
+  } catch (cause) {
+    throw wrong(`tls: failed to parse private key: ${(cause as Error).message}`, cause);
+  }
+}
+
+function parseCertificate(pem: string): X509Certificate {
+  try {
+    return new X509Certificate(pem);
+  } catch (cause) {
+    throw wrong(`x509: malformed certificate: ${(cause as Error).message}`, cause);
+  }
+}
+
+/** Reads CA certificates. As in Go, every PEM block must be a certificate, and an empty file trusts no client. */
+export function readAuthorities(path: string): X509Certificate[] {
+  return pemBlocks(readConfigured(path)).map(({ text }) =>
+    parseCertificate(text.replaceAll(/-----(BEGIN|END) [^-]*-----/g, '-----$1 CERTIFICATE-----')),
+  );
+}
+
+/** Paths of the system CA bundles on Linux distributions, in Go's search order (crypto/x509 `certFiles`). */
+const SYSTEM_BUNDLES = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/ssl/ca-bundle.pem',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
+  '/etc/ssl/cert.pem',
+];
+
+/** Returns the CAs that Go trusts if no CA file is set: those of `SSL_CERT_FILE` or a bundle, and of `SSL_CERT_DIR`. */
+export function systemAuthorities(): string[] {
+  const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories = '' } = process.env;
+  const bundle = (file ? [file] : SYSTEM_BUNDLES).find(isFile);
+  const listed = directories
+    .split(':')
+    .filter(isDirectory)
+    .flatMap((directory) => listNames(directory).map((name) => join(directory, name)));
+  const blocks = [bundle ?? [], listed.filter(isFile)]
+    .flat()
+    .flatMap((path) => pemBlocks(readConfigured(path)));
+  const found = blocks.filter(({ type }) => type === 'CERTIFICATE').map(({ text }) => text);
+  return bundle === undefined && !file ? [...found, ...rootCertificates] : found;
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file or directory',
+  EACCES: 'permission denied',
+  EISDIR: 'is a directory',
+  ENOTDIR: 'not a directory',
+};
+
+/** Reads a file. Throws `server.config` with Go's message. */
+export function readConfigured(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    const { code = '', message } = cause as NodeJS.ErrnoException;
+    const operation = code === 'EISDIR' ? 'read' : 'open';
+    throw new UsageError('server.config', `${operation} ${path}: ${REASONS[code] ?? message}`, { cause });
+  }
+}
