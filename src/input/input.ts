@@ -22,7 +22,7 @@ import { childOf, type FolderEntry } from './folder-entry.ts';
 import type { Folder } from './folder.ts';
 import { gardenerPartsOf } from './gardener/files.ts';
 import type { MergeOptions } from './gardener/merge.ts';
-import { isGardenerFolder, isNamedAsText, parseGardenerName } from './layouts.ts';
+import { isGardenerFolder, isUnrelatedToGardener, parseGardenerName } from './layouts.ts';
 import type { LevelCheck } from './level.ts';
 import { locate, type Location } from './location.ts';
 import type { Manifest } from './manifest.ts';
@@ -129,7 +129,7 @@ async function originOfFolder(
   if (!parts && !folder.isMember) throw severalBackups(folder.path);
   // A caller that passes the parts has listed the folder, and reports the other entries itself.
   for (const { name } of parts && !options.parts ? folder.entries : [])
-    if (!parts!.some((part) => part.name.split('/')[0] === name) && !isNamedAsText(name))
+    if (!parts!.some((part) => part.name.split('/')[0] === name) && !isUnrelatedToGardener(name))
       context.notice?.(
         `${childOf(folder.path, name)} is not read: it is not a full backup or a delta of gardener`,
       );

@@ -24,7 +24,7 @@ export interface BackupLayout {
 
 const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 const DATE_AND_TIME =
-  /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:([+-]\d\d)[:-](\d\d)(?!\d))?/g;
+  /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:([+-][01]\d)[:-]?(00|30|45)(?!\d))?/g;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -132,6 +132,10 @@ export function reasonToSkip(name: string): string | undefined {
 /** Returns whether a skipped file is text by its name. Others, such as temporary files, may hold keys. */
 export const isNamedAsText = (name: string): boolean => CHECKSUM_NAME.test(name) || TEXT_NAME.test(name);
 
+/** Returns whether a file may be left out of a folder of gardener without a notice. */
+export const isUnrelatedToGardener = (name: string): boolean =>
+  GARDENER_NAME.test(name) ? CHECKSUM_NAME.test(name) : isNamedAsText(name);
+
 /** Returns whether this path in an archive is that of a backup, whatever its content. */
 export function isBackupEntry(path: string): boolean {
   return LAYOUTS.some(({ entry }) => entry?.test(path));
@@ -152,7 +156,9 @@ export interface GardenerName {
 /** Parses a name such as `Incr-00000022-00000029-1772442000.gz`. The content tells its wrappers, so any suffix is accepted. */
 export function parseGardenerName(name: string): GardenerName | undefined {
   const [, kind, first, revision, seconds] = GARDENER_NAME.exec(name) ?? [];
-  if (kind === undefined || isNamedAsText(name)) return undefined;
+  // An unpacked delta is JSON.
+  const isPlainDelta = /^Incr[-\d]+\.json$/.test(name);
+  if (kind === undefined || (isNamedAsText(name) && !isPlainDelta)) return undefined;
   return {
     isFull: kind === 'Full',
     isTemporary: TEMPORARY_NAME.test(name) || name.startsWith('.'),

@@ -107,7 +107,12 @@ for (const writer of Object.keys(LAYOUTS).filter((one) => one !== 'plain'))
   });
 
 test('orders names of different time zones', async (t) => {
-  const names = ['2026-03-02T10:00:00+02:00.db', 'c_2026-03-02T10-30-00+02-00', '2026-03-02T09:00:00Z.db'];
+  const names = [
+    '2026-03-02T10:00:00+02:00.db',
+    'c_2026-03-02T10-30-00+02-00',
+    '2026-03-02T09:00:00Z.db',
+    '2026-03-02T10:40:00+0200.db',
+  ];
   const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, BACKUP])));
   assert.equal(basename((await verifyAll([folder], { newest: 1 })).backups[0]!.path), names[2]);
 });

@@ -339,7 +339,7 @@ class Merge {
   }
 
   async *#read(
-    { path, sizeBytes }: GardenerFile,
+    { path, sizeBytes, revision }: GardenerFile,
     report: (finding: Finding) => void,
   ): AsyncGenerator<DeltaEvent[]> {
     const { disk, signal, identities } = this.#context;
@@ -349,7 +349,15 @@ class Merge {
     for await (const { chunks } of readParts(path, { report, input, disk, signal, identities }))
       for await (const chunk of chunks) content.append(chunk);
     await assertDeltaDigest(content, path, signal);
-    yield* deltaRevisions(content, path, signal);
+    // The names decide the order and the relevance of the deltas, so a wrong one could hide revisions.
+    for await (const events of deltaRevisions(content, path, signal)) {
+      const held = events[0]!.kv.modRevision;
+      if (held > revision)
+        throw new CorruptError('delta.conflict', `${path} holds revision ${held}, beyond that in its name`, {
+          where: { file: path },
+        });
+      yield events;
+    }
   }
 
   /** Returns a file with a later revision that may be within the limit. Full backups are opened, because their names can be too low. */

@@ -95,6 +95,13 @@ const ROWS: readonly Row[] = [
     'good',
     'CONSISTENT 6',
   ],
+  ['an unpacked delta', [full(5), renamed(delta(6, 7), /$/, '.json')], 'good', 'CONSISTENT 7'],
+  [
+    'a delta beyond its name',
+    [full(3), delta(6, 7), delta(4, 5), later(delta(4, 5, [eventAt(8)]))],
+    'damage',
+    'PARTIAL 7',
+  ],
   ['a missing delta', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7'],
   ['an unfinished last delta', [full(5), delta(6, 7), chunked(delta(8, 9))], 'damage', 'PARTIAL 7'],
   ['an unfinished full backup', [full(5), chunked(full(9))], 'damage', 'PARTIAL 5'],
