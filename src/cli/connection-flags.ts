@@ -22,7 +22,8 @@ export function askedCluster(
   environment: Readonly<Record<string, string | undefined>>,
 ): EndpointOptions | undefined {
   const variable = (name: string): string | undefined => environment[`ETCDCTL_${name}`] || undefined;
-  const endpoints = flags.endpoints.length > 0 ? flags.endpoints : (variable('ENDPOINTS')?.split(',') ?? []);
+  const listed = flags.endpoints.length > 0 ? flags.endpoints : (variable('ENDPOINTS')?.split(',') ?? []);
+  const endpoints = listed.filter((one) => one !== '');
   const [endpoint, ...fallbacks] = endpoints;
   if (endpoint === undefined) return undefined;
   // The message does not repeat the endpoint, because it holds a password.

@@ -3,23 +3,25 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MethodName } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
-import { type CallOptions, TIMER_MS_MAX, UnsentError } from './client-stream.ts';
+import { type CallOptions, ConnectionError, TIMER_MS_MAX, UnsentError } from './client-stream.ts';
 import type { Link, Pool } from './pool.ts';
-import { classify, REPEATABLE } from './retry.ts';
+import { classify, hasOldAuthRevision, lacksLeader, REPEATABLE } from './retry.ts';
 
 const PAUSE_MS_MIN = 25;
 const PAUSE_MS_MAX = 500;
 /** Time by which the server's report of an expired deadline may precede the client's own timer. */
 const EXPIRY_SLACK_MS = 10;
-/** Limit of consecutive logins. A new token can be stale at once if users or roles are being changed. */
+/** Limit of consecutive logins. */
 const LOGINS_MAX = 5;
+/** Limit of attempts while users or roles are being changed. clientv3 has the same. */
+const AUTH_CHANGES_MAX = 100;
 
 export interface RequestOptions {
   /** Time after which the call fails with DEADLINE_EXCEEDED. It includes connecting, logging in and all retries. */
   timeoutMs?: number | undefined;
   /** Signal that makes the call fail with CANCELLED. */
   signal?: AbortSignal | undefined;
-  /** Makes a member without a leader reject the call instead of waiting. */
+  /** Makes a member without a leader fail the call. By default, a unary call then tries the next endpoint. */
   requiresLeader?: boolean | undefined;
   /** Fails after one attempt for each endpoint, instead of retrying until the deadline. */
   failsFast?: boolean | undefined;
@@ -27,21 +29,28 @@ export interface RequestOptions {
   onFailure?: ((error: unknown) => void) | undefined;
 }
 
+export interface AttemptOptions extends RequestOptions {
+  /** Like `requiresLeader`, but a rejected call goes to the next endpoint, until the deadline. */
+  seeksLeader?: boolean | undefined;
+}
+
 export class Attempts {
   readonly #pool: Pool;
   readonly #method: MethodName;
-  readonly #options: RequestOptions;
+  readonly #options: AttemptOptions;
   readonly #deadlineMs: number | undefined;
   readonly #timer: NodeJS.Timeout | undefined;
   readonly #over = new AbortController();
   readonly #cancel = (): void => this.#over.abort(new RpcError(STATUS.cancelled, 'context canceled'));
   #link: Link | undefined;
   #lastError: unknown;
+  /** The last rejection by a member. It explains a missed deadline better than a later failure to connect. */
+  #rejection: { endpoint: Link['endpoint']; error: RpcError } | undefined;
   #failureCount = 0;
   #loginCount = 0;
 
   /** Starts the clock. The caller must call {@link end}. */
-  constructor(pool: Pool, method: MethodName, options: RequestOptions) {
+  constructor(pool: Pool, method: MethodName, options: AttemptOptions) {
     this.#pool = pool;
     this.#method = method;
     this.#options = options;
@@ -58,8 +67,16 @@ export class Attempts {
   }
 
   #expire(): void {
-    if (this.#link) this.#pool.avoid(this.#link);
-    this.#over.abort(new RpcError(STATUS.deadlineExceeded, 'context deadline exceeded', this.#lastError));
+    const [link, rejection] = [this.#link, this.#rejection];
+    if (link) this.#pool.avoid(link);
+    const cause =
+      link && link.endpoint !== rejection?.endpoint
+        ? new RpcError(
+            STATUS.deadlineExceeded,
+            `${link.endpoint.name} received the request, but did not answer`,
+          )
+        : (rejection?.error ?? this.#lastError);
+    this.#over.abort(new RpcError(STATUS.deadlineExceeded, 'context deadline exceeded', cause));
   }
 
   /** Waits for a connection, and returns it with the options for one attempt. */
@@ -76,10 +93,11 @@ export class Attempts {
       }
     }
     const { channel, metadata } = this.#link;
+    const { requiresLeader, seeksLeader } = this.#options;
     const call = {
       signal,
       timeoutMs: this.#deadlineMs === undefined ? undefined : this.#deadlineMs - performance.now(),
-      metadata: this.#options.requiresLeader ? { ...metadata, hasleader: 'true' } : metadata,
+      metadata: requiresLeader || seeksLeader ? { ...metadata, hasleader: 'true' } : metadata,
     };
     return { channel, call };
   }
@@ -91,20 +109,28 @@ export class Attempts {
     this.#over.signal.throwIfAborted();
     const [pool, link, failure] = [this.#pool, this.#link!, classify(this.#method, error)];
     this.#link = undefined;
+    if (error instanceof RpcError && !(error instanceof ConnectionError)) {
+      const named = new RpcError(error.status, `${link.endpoint.name}: ${error.message}`, error);
+      this.#rejection = { endpoint: link.endpoint, error: named };
+    }
     this.#note(error);
     if (failure === 'token') {
       pool.dropToken(link);
-      if (canRetry && pool.hasUser && ++this.#loginCount <= LOGINS_MAX) return;
+      const loginsMax = hasOldAuthRevision(error) ? AUTH_CHANGES_MAX : pool.hasUser ? LOGINS_MAX : 0;
+      if (canRetry && ++this.#loginCount <= loginsMax) return;
       throw error;
     }
     if (failure === 'final') throw error;
     pool.avoid(link);
+    const isSeeking = this.#options.seeksLeader === true && lacksLeader(error);
     const isAllowed =
-      failure === 'unsent' || (failure === 'learner' ? pool.size > 1 : REPEATABLE.has(this.#method));
+      isSeeking ||
+      failure === 'unsent' ||
+      (failure === 'learner' ? pool.size > 1 : REPEATABLE.has(this.#method));
     if (!canRetry || !isAllowed) throw error;
     // Every endpoint gets an attempt before the first pause.
     if (++this.#failureCount < pool.size) return;
-    if (this.#options.failsFast) throw error;
+    if (this.#options.failsFast && !isSeeking) throw error;
     await this.#pause();
   }
 

@@ -2,10 +2,14 @@
  * A connection to one gRPC server. It never reconnects: after the connection is lost, calls fail with UNAVAILABLE and
  * the caller must open a new channel.
  */
+import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { basename } from 'node:path';
+import { connect as connectTls, DEFAULT_CIPHERS } from 'node:tls';
+import { isFile } from '../bytes/disk/directory.ts';
 import { UsageError } from '../errors.ts';
+import { systemAuthorities } from '../format/tls/files.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { formatTimeout } from '../rpc/timeout.ts';
 import { type CallOptions, ClientStream, UnsentError } from './client-stream.ts';
@@ -233,15 +237,26 @@ export class Channel {
   }
 }
 
+/** Go trusts every certificate of a CA file, regardless of its issuer, and accepts RSA keys of 1024 bits. */
+export const GO_TRUST = { allowPartialTrustChain: true, ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=1` };
+
+function defaultAuthorities(): string[] {
+  const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? '';
+  return [...systemAuthorities(), ...(isFile(extra) ? [readFileSync(extra, 'utf8')] : [])];
+}
+
 function openSocket({ to, isSecure }: Target, tls: ChannelTls = {}): Socket {
   if (!isSecure) return connectSocket({ ...to, noDelay: true });
   const { ca, cert, key, isInsecure } = tls;
-  const isNamed = 'host' in to && isIP(to.host) === 0;
+  // For a socket, etcdctl expects its file name in the certificate, without a port.
+  const host = 'host' in to ? to.host : basename(to.path).replace(/:\d+$/, '');
   return connectTls({
     ...to,
-    ...(isNamed ? { servername: to.host } : {}),
+    host,
+    ...(isIP(host) === 0 ? { servername: host } : {}),
     ALPNProtocols: ['h2'],
-    ca,
+    ca: ca ?? (isInsecure ? undefined : defaultAuthorities()),
+    ...GO_TRUST,
     cert,
     key,
     rejectUnauthorized: !isInsecure,

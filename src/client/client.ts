@@ -10,9 +10,10 @@ import {
   type StreamMethod,
   type UnaryMethod,
 } from '../rpc/api.ts';
-import { Attempts, type RequestOptions } from './attempts.ts';
+import { type AttemptOptions, Attempts, type RequestOptions } from './attempts.ts';
 import { keepAlive, type Renewal } from './keep-alive.ts';
 import { type ConnectionOptions, Pool } from './pool.ts';
+import { needsLeader } from './retry.ts';
 import { Watch, type ClientWatchOptions } from './watch.ts';
 
 export interface ClientOptions extends ConnectionOptions {
@@ -51,7 +52,7 @@ export class Client {
     const attempts = this.#start(method, {
       ...options,
       timeoutMs: options.timeoutMs ?? this.#options.callTimeoutMs,
-      requiresLeader: options.requiresLeader ?? this.#prefersLeader(method, request, options),
+      seeksLeader: options.requiresLeader === undefined && needsLeader(method, request),
     });
     using _ = onDispose(() => attempts.end());
     for (;;) {
@@ -129,13 +130,7 @@ export class Client {
     await Promise.all([this.#pool, ...this.#children.values()].map((each) => each.close()));
   }
 
-  /** Returns whether the call is a read that would wait at a member without a leader, while others could answer. */
-  #prefersLeader(method: MethodName, request: unknown, options: RequestOptions): boolean {
-    const isLinearizable = method === 'Range' && !(request as RequestOf<'Range'>).serializable;
-    return isLinearizable && this.#pool.size > 1 && !(options.failsFast ?? this.#options.failsFast);
-  }
-
-  #start(method: MethodName, options: RequestOptions): Attempts {
+  #start(method: MethodName, options: AttemptOptions): Attempts {
     return new Attempts(this.#pool, method, {
       ...options,
       failsFast: options.failsFast ?? this.#options.failsFast,

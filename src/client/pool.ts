@@ -193,9 +193,10 @@ export class Pool {
   }
 }
 
-/** Adds `https://` to an endpoint without a scheme if there are TLS settings. */
+/** Makes an endpoint without a scheme, and a `unix:` socket, use TLS if there are TLS settings. */
 function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: ConnectionOptions): string {
   const isSecure = caFile !== undefined || certFile !== undefined || skipsVerify === true;
+  if (isSecure && endpoint.startsWith('unix:')) return endpoint.replace('unix', 'unixs');
   return /^[a-z]+:\/\/|^unixs?:/i.test(endpoint) || !isSecure ? endpoint : `https://${endpoint}`;
 }
 

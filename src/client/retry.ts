@@ -1,5 +1,5 @@
 /** Decides which failed calls are sent again. The rules are those of etcd v3.6 client/v3/retry.go. */
-import type { MethodName } from '../rpc/api.ts';
+import type { MethodName, RequestOf } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { UnsentError } from './client-stream.ts';
 
@@ -31,6 +31,26 @@ export const REPEATABLE: ReadonlySet<MethodName> = new Set<MethodName>([
  * its leader or stops.
  */
 const PERSISTENT: ReadonlySet<MethodName> = new Set<MethodName>(['Watch', 'LeaseKeepAlive']);
+
+/** Methods that a member answers by itself. */
+const LOCAL: ReadonlySet<MethodName> = new Set<MethodName>(['Status', 'Hash', 'HashKV', 'Defragment']);
+
+/** Returns whether a member without a leader would let a unary request wait. */
+export function needsLeader(method: MethodName, request: unknown): boolean {
+  if (method === 'Range') return !(request as RequestOf<'Range'>).serializable;
+  if (method === 'MemberList') return Boolean((request as RequestOf<'MemberList'>).linearizable);
+  if (method !== 'Txn') return !LOCAL.has(method);
+  const { success = [], failure = [] } = request as RequestOf<'Txn'>;
+  return [...success, ...failure].some(({ requestRange }) => !requestRange?.serializable);
+}
+
+/** Returns whether a member has rejected a request because it has no leader. It has then not run the request. */
+export const lacksLeader = (error: unknown): boolean =>
+  error instanceof RpcError && error.message === 'etcdserver: no leader';
+
+/** Returns whether a request was rejected because users or roles changed meanwhile. It needs no new token. */
+export const hasOldAuthRevision = (error: unknown): boolean =>
+  error instanceof RpcError && error.message.endsWith('revision of auth store is old');
 
 /** Ends of the messages with which a server rejects a token. A watch receives them with a prefix. */
 const STALE_TOKEN = /etcdserver: (invalid auth token|user name is empty|revision of auth store is old)$/;

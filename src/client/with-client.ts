@@ -1,6 +1,6 @@
 /** The client of an operation, such as a backup. It fails fast, and its errors name the endpoint and have a hint. */
 import { ToolError } from '../errors.ts';
-import { RpcError } from '../rpc/status.ts';
+import { RpcError, STATUS } from '../rpc/status.ts';
 import { ConnectionError } from './client-stream.ts';
 import { ClosedByServerError } from './channel.ts';
 import { Client } from './client.ts';
@@ -45,7 +45,8 @@ export async function withClient<T>(
 const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
   [/user name is empty/, 'the server has users: set ETCDCTL_USER=root and ETCDCTL_PASSWORD'],
   [/permission denied/, 'log in as a user who has the permission; a backup needs the role root'],
-  [/database space exceeded/, 'free space on the server, then run etcdctl alarm disarm'],
+  [/database space exceeded/, 'free space on the server, then run etcdkit ctl alarm disarm'],
+  [/no leader/, 'run etcdkit doctor on the host of that member'],
   [/before secure TLS connection/, 'use http:// for a server without TLS'],
   [
     /certificate(?![\w.-]*[\w-])/,
@@ -57,7 +58,12 @@ const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
 function withEndpoints(error: unknown, endpoints: readonly string[]): unknown {
   if (!(error instanceof ToolError) || error.code !== 'rpc.status') return error;
   const isNamed = error instanceof ConnectionError || !(error instanceof RpcError);
-  const message = isNamed ? error.message : `${endpoints.join(',')}: ${error.message}`;
+  const isLate =
+    error instanceof RpcError && error.status === STATUS.deadlineExceeded && error.cause instanceof Error;
+  const named = isLate
+    ? `${error.message}: ${(error.cause as Error).message}`
+    : `${endpoints.join(',')}: ${error.message}`;
+  const message = isNamed ? error.message : named;
   const needsTls = endpoints.some((endpoint) => endpoint.startsWith('http:')) && isClosedByServer(error);
   const hint = needsTls
     ? 'use https:// for a server with TLS'

@@ -27,6 +27,7 @@ import {
 const ok = (): Uint8Array => EMPTY;
 const user = { name: 'root', password: 'secret' };
 const EXPIRED = { status: STATUS.deadlineExceeded, message: 'context deadline exceeded' };
+const TIMED_OUT = new RpcError(STATUS.unavailable, 'etcdserver: request timed out');
 const STALE = new RpcError(STATUS.unauthenticated, 'etcdserver: invalid auth token');
 
 /** Returns a handler that hands out the tokens 1, 2, 3 and so on. */
@@ -90,13 +91,13 @@ for (const method of [
   'Defragment',
 ] as const) {
   test(`does not repeat ${method} after UNAVAILABLE`, async (t) => {
-    const member = await fakeMember(t, { [method]: failWith(NO_LEADER) });
-    await assert.rejects(clientOf(t, [member]).call(method, {}), { message: NO_LEADER.message });
+    const member = await fakeMember(t, { [method]: failWith(TIMED_OUT) });
+    await assert.rejects(clientOf(t, [member]).call(method, {}), { message: TIMED_OUT.message });
     assert.deepEqual(member.calls, [method]);
   });
 }
 
-test('requires a leader for a linearizable read if there are other members', async (t) => {
+test('requires a leader for a write and a linearizable read', async (t) => {
   const asked: unknown[] = [];
   const note: UnaryHandler = (_, { metadata }) => {
     asked.push(metadata.get('hasleader'));
@@ -107,8 +108,32 @@ test('requires a leader for a linearizable read if there are other members', asy
   await client.call('Range', {});
   await client.call('Range', { serializable: true });
   await client.call('Put', {});
-  await client.at(member.endpoint).call('Range', {});
-  assert.deepEqual(asked, ['true', undefined, undefined, undefined]);
+  assert.deepEqual(asked, ['true', undefined, 'true']);
+});
+
+test('sends a write past a member without a leader, and names that member if there is no other', async (t) => {
+  const [lonely, healthy] = [
+    await fakeMember(t, { Put: failWith(NO_LEADER) }),
+    await fakeMember(t, { Put: ok }),
+  ];
+  await (await clientAtFirst(t, [lonely, healthy])).call('Put', {});
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const onFailure = (error: unknown): void =>
+    void ((error as Error).message === NO_LEADER.message && t.mock.timers.tick(60_000));
+  await assert.rejects(
+    clientOf(t, [DOWN, lonely]).call('Put', {}, { timeoutMs: 60_000, onFailure }),
+    (error: Error) => {
+      assert.equal((error.cause as Error).message, `${lonely.endpoint}: etcdserver: no leader`);
+      return true;
+    },
+  );
+});
+
+test('repeats a write without a user after a change of the users', async (t) => {
+  let count = 0;
+  const old = new RpcError(STATUS.invalidArgument, 'etcdserver: revision of auth store is old');
+  const Put: UnaryHandler = () => (++count < 10 ? failWith(old)() : EMPTY);
+  await clientOf(t, [await fakeMember(t, { Put })]).call('Put', {});
 });
 
 test('repeats a read but not a write after the connection is lost', async (t) => {

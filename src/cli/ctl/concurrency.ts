@@ -7,6 +7,7 @@ import { RpcError } from '../../rpc/status.ts';
 import { writeError, writeBuffered } from '../output.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';
+import { assertUtf8 } from './exact-arguments.ts';
 import { CtlError } from './exit.ts';
 import { operationViews } from './kv-views.ts';
 
@@ -125,6 +126,7 @@ export const CONTEST_COMMANDS: readonly CtlCommand[] = [
     examples: [['lock nightly -- ./backup.sh --full', 'run a script on one host at a time']],
     run(call) {
       const [name = '', ...command] = call.operands;
+      assertUtf8(command);
       const ttl = call.flags.ttl > 0 ? call.flags.ttl : SESSION_TTL;
       return whileHolding(call, { name, value: '', ttl, expired: 'session expired' }, (own, contender) =>
         command.length > 0

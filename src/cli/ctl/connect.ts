@@ -40,7 +40,8 @@ export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<C
       throw new CtlError('badArguments', `empty string is passed to ${flagText(name)} option`);
   await checkKeyPair(flags);
   const discovered = flags['discovery-srv'] ? await discoverEndpoints(flags) : [];
-  const endpoints = discovered.length > 0 ? discovered : flags.endpoints.map((endpoint) => endpoint.trim());
+  const given = flags.endpoints.map((endpoint) => endpoint.trim()).filter((endpoint) => endpoint !== '');
+  const endpoints = discovered.length > 0 ? discovered : given;
   if (endpoints.length === 0) throw new CtlError('badConnection', 'etcdclient: no available endpoints');
   const pingMs = flags['keepalive-time'];
   return {

@@ -26,10 +26,10 @@ interface Health {
   error: string;
 }
 
-async function endpointsOf(client: Client, { flags }: Call): Promise<readonly string[]> {
+async function endpointsOf(client: Client, { flags }: Call, linearizable = true): Promise<readonly string[]> {
   if (!flags.cluster) return client.endpoints;
   try {
-    const { members } = await client.call('MemberList', { linearizable: true });
+    const { members } = await client.call('MemberList', { linearizable });
     return members.flatMap(({ clientUrls }) => clientUrls);
   } catch (error) {
     throw new CtlError(
@@ -47,7 +47,8 @@ async function askEach<M extends UnaryMethod>(
   request: RequestOf<M>,
 ): Promise<{ answers: Answer<M>[]; errors: unknown[] }> {
   const client = await call.client({ defersLogin: call.flags.cluster });
-  const endpoints = await endpointsOf(client, call);
+  // The status must be available without a leader.
+  const endpoints = await endpointsOf(client, call, method !== 'Status');
   const results = await Promise.allSettled(
     endpoints.map(async (endpoint) => ({ ...(await client.at(endpoint).call(method, request)), endpoint })),
   );

@@ -10,6 +10,7 @@ import { TOOLS_VERSION } from '../style.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import { clientOptions } from './connect.ts';
 import type { Display } from './display.ts';
+import { assertUtf8 } from './exact-arguments.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { fieldLines, lines } from './lines.ts';
 
@@ -119,6 +120,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     async run(call) {
       const { withOutputs } = await import('../output-names.ts');
       const name = call.operands[0]!;
+      assertUtf8([name]);
       await withOutputs([{ name, kind: 'stream', label: 'snapshot save' }], [], () => saveBackup(call, name));
     },
   }),

@@ -13,6 +13,7 @@ import { styleOf } from '../style.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { openClient } from './connect.ts';
 import { Display } from './display.ts';
+import { exactArguments } from './exact-arguments.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { CTL_FLAGS, ctlVariable, variablesAsFlags } from './global-flags.ts';
 import { ctlHelpText, printCtlCompletions } from './help.ts';
@@ -26,9 +27,10 @@ type Arguments = CtlArguments<typeof CTL_FLAGS>;
 
 /** Runs the command and returns its exit code. Never throws. */
 export async function runCtl(invocation: Invocation, program: string): Promise<number> {
-  const { argv, environment } = invocation;
+  const { environment } = invocation;
   let isDebug = false;
   try {
+    const argv = exactArguments(invocation.argv);
     const request = readCompletionRequest(argv);
     if (request) {
       printCtlCompletions(request);

@@ -11,6 +11,7 @@ import { writeError, writeBuffered } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { type CtlArguments, type CtlCall, defineCtlCommand } from './command.ts';
+import { assertUtf8 } from './exact-arguments.ts';
 import { type Display, NO_HEADER } from './display.ts';
 import { CtlError } from './exit.ts';
 import { goStruct } from './go-json.ts';
@@ -73,6 +74,7 @@ function askedWatch(
 ): Asked {
   const keys = operands.slice(0, dashAt);
   const command = operands.slice(keys.length);
+  assertUtf8(command);
   if (dashAt !== undefined && command.length === 0)
     throw new CtlError('badArguments', `${BAD_COUNT} (found separator --, but no commands)`);
   if (keys.length > 0 && presetKeys.length > 0)
