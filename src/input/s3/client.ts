@@ -17,6 +17,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const TIMEOUT_MS_MAX = 2 ** 30;
 const DEFAULT_REGION = 'us-east-1';
 const PROXY_STATUS = 407;
+const TUNNEL_STATUS = 200;
 
 export interface S3Connection {
   sdk: typeof Sdk;
@@ -129,7 +130,7 @@ function agentsOf(sdk: typeof Sdk, proxy: string, tls: { ca?: Buffer }): object 
   if (proxy === '') return { httpsAgent: new Agent({ keepAlive: true, ...tls }) };
   const httpsAgent = new sdk.HttpsProxyAgent(proxy, tls);
   const tunnel = httpsAgent.connect.bind(httpsAgent);
-  httpsAgent.connect = (request, options) => {
+  httpsAgent.connect = async (request, options) => {
     // A request has no socket until the proxy answers. Without this, that socket would keep the process alive.
     const opening = new AbortController();
     const destroy = request.destroy.bind(request);
@@ -139,7 +140,13 @@ function agentsOf(sdk: typeof Sdk, proxy: string, tls: { ca?: Buffer }): object 
     };
     httpsAgent.connectOpts.signal = opening.signal;
     // The options of the constructor apply only to the connection with the proxy.
-    return tunnel(request, { ...options, ...tls });
+    let status: number | undefined;
+    request.once('proxyConnect', ({ statusCode }: { statusCode: number }) => (status = statusCode));
+    const socket = await tunnel(request, { ...options, ...tls });
+    if (status === TUNNEL_STATUS) return socket;
+    // The package would pass the proxy's answer on as that of the server, without TLS.
+    socket.destroy();
+    throw { name: status === PROXY_STATUS ? 'ProxyAuthenticationRequired' : 'ProxyRefused' };
   };
   return { httpsAgent, httpAgent: new sdk.HttpProxyAgent(proxy, tls) };
 }
@@ -169,6 +176,7 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
     'the proxy wants a password',
     'add it to the URL of the proxy',
   ],
+  [/^ProxyRefused$/, 's3.failed', 'the proxy has not opened a tunnel', 'check HTTPS_PROXY and NO_PROXY'],
   [/CERT|SIGNATURE$/, 's3.failed', 'the certificate of the server is not trusted', 'set AWS_CA_BUNDLE'],
   [/^(?:ECONNRESET|EPIPE)$/, 's3.failed', 'the connection was closed', ENDPOINT_HINT],
   [

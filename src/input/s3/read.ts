@@ -95,21 +95,21 @@ interface Download {
 function startDownload(
   url: string,
   from: number,
-  first: Download | undefined,
+  { first, listedBytes }: { first: Download | undefined; listedBytes: number | undefined },
   context: Context,
 ): Promise<Download> {
   return requestS3(`read ${url}`, context, async ({ sdk, client }, options) => {
     const resumed = first && { Range: `bytes=${from}-`, IfMatch: first.etag };
     const answer = await client.send(new sdk.GetObjectCommand({ ...parseS3Url(url), ...resumed }), options);
     const body = answer.Body as Readable;
-    const [, start = 0, size = answer.ContentLength] =
+    const [, start = 0, size = answer.ContentLength ?? listedBytes] =
       /(\d+)-\d+\/(\d+)/.exec(answer.ContentRange ?? '') ?? [];
     const [offset, sizeBytes] = [Number(start), Number(size)];
     const version = [answer.ETag || answer.LastModified?.getTime(), sizeBytes].join();
     // Some servers ignore If-Match.
     const isReplaced = first !== undefined && version !== first.version;
-    // Without a version, an empty answer may be that of a gateway, and a second one may be of another object.
-    const isIdentified = Boolean(answer.ETag || answer.LastModified) || (!first && sizeBytes > 0);
+    // An answer without a version may be the page of a gateway, or a part of another object.
+    const isIdentified = Boolean(answer.ETag || answer.LastModified);
     if (!isReplaced && isIdentified && offset <= from && sizeBytes >= 0)
       return { body, offset, sizeBytes, etag: answer.ETag, version };
     body.destroy();
@@ -141,7 +141,7 @@ export async function* readObject(
   let first: Download | undefined;
   let doneBytes = 0;
   for (let attempt = 1; ; attempt++) {
-    const download = await startDownload(url, doneBytes, first, context);
+    const download = await startDownload(url, doneBytes, { first, listedBytes }, context);
     first ??= download;
     if (first.sizeBytes !== (listedBytes ?? first.sizeBytes)) {
       first.body.destroy();

@@ -99,7 +99,7 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
       const url = childOf(prefix, name);
       try {
         await writeObject(url, content, context);
-        await check(readObject(url, context)).catch((error: unknown) => {
+        await check(readObject(url, context, content.size)).catch((error: unknown) => {
           if (!(error instanceof ToolError) || error.code !== 'io.not-found') throw error;
           throw new ToolError('s3.changed', `${url} was removed before it could be read back`, {
             hint: 'if another job has pruned it, that job has stored a newer backup',

@@ -82,6 +82,19 @@ test('trusts a server only with its CA, also through a proxy', async (t) => {
   assert.deepEqual([await sizeOfObject(), tunnelCount], [3, 1]);
 });
 
+for (const [status, message] of [
+  [203, /has not opened a tunnel/],
+  [404, /has not opened a tunnel/],
+  [407, /wants a password/],
+] as const)
+  test(`does not take the status ${status} of a proxy for the answer of the server`, async (t) => {
+    const answer = `HTTP/1.1 ${status} X\r\nETag: "1"\r\nContent-Length: 0\r\n\r\n`;
+    const proxy = createServer().on('connect', (_, socket) => socket.end(answer));
+    const https_proxy = `http://127.0.0.1:${await listenFor(t, proxy)}`;
+    setVariables(t, { ...s3Variables('https://s3.example'), https_proxy, no_proxy: 'other.example' });
+    await assert.rejects(sizeOfObject, { message });
+  });
+
 test('names a missing profile, and a proxy that wants a password', async (t) => {
   const stub = await S3Stub.start(t);
   stub.intercept = (_, response) => Boolean(response.writeHead(407).end());

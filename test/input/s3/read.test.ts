@@ -148,8 +148,10 @@ test('reads a data directory, but no key that leads out of it', async (t) => {
 test('trusts neither a shorter object than was listed, nor a list without its end', async (t) => {
   const stub = await stubWith(t);
   stub.intercept = ({ method }, response) =>
-    method === 'GET' && Boolean(response.end(BACKUP.subarray(0, 9000)));
+    method === 'GET' && Boolean(response.setHeader('etag', '"1"').end(BACKUP.subarray(0, 9000)));
   await assertUnchecked(t, 's3.changed');
+  stub.intercept = (_, response) => Boolean(response.end('<html>the page of a proxy</html>'));
+  await assertUnchecked(t, 's3.failed');
   stub.intercept = (_, response) => Boolean(response.end());
   assert.equal((await verifySnapshot('s3://bucket/', {}, context)).findings[0]!.code, 's3.failed');
 });
