@@ -210,7 +210,7 @@ function noMeta(source: Source, first: MetaSlot): CorruptError | UnsupportedErro
     return new CorruptError('bolt.meta.none', message, { where: { file: source.name, offset: 0 }, upstream });
   }
   const text = textStart(source);
-  const what = text ? `but text that begins with ${text}` : 'or its start is destroyed';
+  const what = text ? `but ${text}` : 'or its start is destroyed';
   return new CorruptError(
     'bolt.meta.none',
     `neither meta page is valid (${problem?.message ?? 'no meta'}): not a bbolt database, ${what}`,

@@ -7,8 +7,11 @@ const startOf = (text: string): string | undefined =>
   textStart(new MemorySource(Buffer.from(text, 'latin1'), 'x'));
 
 test('distinguishes text from binary data', () => {
-  assert.equal(startOf('<html>\r\n\t<body>403 Forbidden'), '"<html> <body>403 Forbidden"');
-  assert.equal(startOf('x'.repeat(100)), `"${'x'.repeat(48)}"`);
+  assert.equal(
+    startOf('<html>\r\n\t<body>403 Forbidden'),
+    'text that begins with "<html> <body>403 Forbidden"',
+  );
+  assert.equal(startOf('correct horse battery staple'), 'text');
   for (const data of ['', 'short', `${'x'.repeat(30)}\0`, `${'x'.repeat(30)}\u00e9`])
     assert.equal(startOf(data), undefined);
 });
