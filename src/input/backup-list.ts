@@ -212,12 +212,12 @@ function backupIn(folder: Folder | undefined): ListedBackup[] {
   return entry ? [{ ...entry, path: childOf(folder!.path, entry.name) }] : [];
 }
 
-/** Returns undefined for an unreadable directory, such as `lost+found`. */
+/** Returns undefined for an unreadable directory, such as `lost+found`, unless it may hold the newest files of gardener. */
 async function readSubfolder(path: string, context: Context): Promise<Folder | undefined> {
   try {
     return await readFolder(path, context);
   } catch (error) {
-    if (isS3Url(path) || !(error instanceof ToolError)) throw error;
+    if (isS3Url(path) || isGardenerFolder(basename(path)) || !(error instanceof ToolError)) throw error;
     return undefined;
   }
 }

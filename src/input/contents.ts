@@ -43,6 +43,8 @@ export class Contents {
   /** Files that may be damaged backups. A blank one begins with zeros, or is empty. */
   readonly #suspects: Array<{ name: string; isBlank: boolean }> = [];
   #databaseCount = 0;
+  /** Whether a layout names the backup in this archive. An empty file in another directory is then not a backup. */
+  #isOfLayout = false;
 
   constructor(selector: Selector) {
     const { inner } = (this.#selector = selector);
@@ -101,6 +103,7 @@ export class Contents {
     const isNamed = mayBeBackup && (name.endsWith('.db') || isOfLayout);
     this.#set(root, meaning || (isNamed ? 'database' : 'other'));
     if (root !== name) return;
+    this.#isOfLayout ||= isBackupEntry(name);
     if (meaning === 'database') this.#backupFolders.add(dirname(name));
     const isBlank = head.every((byte) => byte === 0);
     if (!meaning && mayBeBackup && (isBlank || head.includes(0))) this.#suspects.push({ name, isBlank });
@@ -108,7 +111,8 @@ export class Contents {
     // Only a new backup can change the result for an earlier file.
     const open = this.#suspects.splice(meaning === 'database' ? 0 : -1);
     for (const one of open) {
-      if (one.isBlank || this.#backupFolders.has(dirname(one.name))) this.#set(one.name, 'database');
+      if ((one.isBlank && !this.#isOfLayout) || this.#backupFolders.has(dirname(one.name)))
+        this.#set(one.name, 'database');
       else this.#suspects.push(one);
     }
   }

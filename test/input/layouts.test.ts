@@ -215,6 +215,15 @@ test('does not pass over an empty backup beside a packed one in an archive', asy
   assert.equal(await outcomeOf({ 'etcd-snapshot-a-1772442002.zip': Buffer.alloc(0) }), 'failed');
 });
 
+test('ignores an empty file beside the backup of a layout in an archive', async (t) => {
+  const files = {
+    'manifests/empty': Buffer.alloc(0),
+    'etcd-snapshot.db': BACKUP,
+    'pki/empty': Buffer.alloc(0),
+  };
+  assert.equal((await verifyAll([writeFiles(scratch(t), { 'k0s.tar': tarOf(files) })])).outcome, 'good');
+});
+
 test('does not pass over deltas in an archive beside a backup', async (t) => {
   const deltas = tarOf({ 'Incr-00000011-00000012-1772442000': Buffer.from('[]') });
   const folder = writeFiles(scratch(t), { 'a.tar': tarOf({ 'backup.db': BACKUP, 'deltas.tar': deltas }) });
@@ -232,6 +241,7 @@ test('does not quote a secret from a text file', async (t) => {
     'ETCDCTL_PASSWORD=hunter2 and more',
     'user: root\npassword: hunter2',
     'PW=hunter2, and more',
+    'admin:hunter2 and more',
   ];
   const folder = writeFiles(
     scratch(t),

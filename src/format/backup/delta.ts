@@ -16,7 +16,7 @@ export interface DeltaEvent {
   isDelete: boolean;
   /** For a deletion, only `key` and `modRevision` are set. */
   kv: KeyValue;
-  /** Time at which gardener received the event, in milliseconds since 1970. */
+  /** Time at which gardener received the event, in milliseconds since 1970, with a fraction. */
   timeMs: number;
 }
 
@@ -90,7 +90,10 @@ function decodeDeltaEvent(text: Uint8Array): DeltaEvent | undefined {
     create_revision: created = 0,
     mod_revision: modified,
   } = kv;
-  const timeMs = typeof time === 'string' ? Date.parse(time) : Number.NaN;
+  const timeMs =
+    typeof time === 'string'
+      ? Date.parse(time) + Number(`0.${/\.\d{3}(\d+)/.exec(time)?.[1] ?? 0}`)
+      : Number.NaN;
   if (typeof key !== 'string' || key === '' || typeof value !== 'string' || Number.isNaN(timeMs))
     return undefined;
   if (!isCount(version) || !isCount(created) || !isCount(modified)) return undefined;
