@@ -36,8 +36,12 @@ function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): 
           hint: `to save it as it is: etcdkit snapshot save --endpoints ${server.endpoint} -o backup.db`,
         },
       );
-    // A linearizable read waits until the member has caught up with the leader.
-    const { header } = await client.call('Range', { key: Uint8Array.of(0), countOnly: true }, options);
+    // A linearizable read waits until the member has caught up with the leader. It is repeated after an election.
+    const { header } = await client.call(
+      'Range',
+      { key: Uint8Array.of(0), countOnly: true },
+      { ...options, failsFast: false },
+    );
     const { clusterId = 0n, memberId = 0n, revision = 0 } = header ?? {};
     // A user may lack the permission for this.
     const active =
