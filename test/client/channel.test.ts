@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
@@ -6,7 +7,8 @@ import { createServer as createTlsServer } from 'node:tls';
 import type { Channel } from '../../src/client/channel.ts';
 import { RpcError, STATUS, type Status } from '../../src/rpc/status.ts';
 import { serverUnderTest, text, type UnderTest, words } from '../server/transport/server-under-test.ts';
-import { selfSigned } from '../support/authority.ts';
+import { Authority, selfSigned } from '../support/authority.ts';
+import { scratch } from '../support/scratch.ts';
 import { openChannel } from '../support/channel.ts';
 import { until } from '../support/wait.ts';
 
@@ -201,6 +203,21 @@ describe('connecting', () => {
     const channel = await openChannel(endpoint, { tls: { ca: cert, cert, key } });
     t.after(() => channel.close());
     assert.equal(words(await channel.unary('/test.Calls/Echo', text('secret'))), 'secret');
+  });
+
+  test('trusts an intermediate CA, and the certificate of the server itself', async (t) => {
+    const under = await serverUnderTest();
+    t.after(() => under.end());
+    const authority = await (await Authority.create()).intermediate('intermediate');
+    const identity = await authority.issue({ names: ['etcd.sock'] });
+    const secure = createTlsServer({ ...identity, ALPNProtocols: ['h2'] }, (socket) =>
+      under.server.accept(socket),
+    );
+    t.after(() => secure.close());
+    const path = join(scratch(t), 'etcd.sock');
+    await new Promise<void>((resolve) => void secure.listen(path, resolve));
+    for (const ca of [authority.cert, identity.cert])
+      await (await openChannel(`unixs://${path}`, { tls: { ca } })).close();
   });
 
   test('rejects an invalid endpoint', async () => {
