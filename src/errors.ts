@@ -253,6 +253,11 @@ export const CODES = {
   'kv.record': ['call', 'the file is not a record of kv restore'],
   'kv.preview': ['call', 'the cluster does not have the revision of the reviewed preview'],
 
+  'host.none': ['call', 'the host has no etcd whose settings this build can read'],
+  'host.several': ['call', 'the host has several installations of etcd, and none was selected'],
+
+  'restore.handover': ['call', 'k3s or RKE2 must restore its etcd itself'],
+  'restore.token': ['call', 'the token of k3s or RKE2 is missing, or does not belong to the backup'],
   'restore.target-exists': ['call', 'the target exists and is not empty'],
   'restore.membership': ['call', 'the cluster configuration contradicts itself'],
   'restore.bump': ['call', 'the hosts of a restore would not reach the same revision'],

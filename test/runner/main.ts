@@ -125,6 +125,8 @@ async function runPasses(
     ...Object.fromEntries(inherited),
     ETCDKIT_FULL: tier === 'full' ? '1' : '',
     ETCDKIT_MINUTES: String(minutes ?? 0),
+    // No command may find the etcd of this machine, or that of another test.
+    ETCDKIT_ROOT: mkdtempSync(join(temporary, 'root-')),
   };
   // `support/fixtures.ts` shares unpacked archives between processes. It needs GNU cp.
   if (process.platform === 'linux') env['ETCDKIT_TEST_CACHE'] = mkdtempSync(join(temporary, 'unpacked-'));

@@ -90,13 +90,13 @@ export class Authority {
     this.#keys = keys;
   }
 
-  static async create(commonName = 'etcdkit test authority'): Promise<Authority> {
+  static async create(commonName = 'etcdkit test authority', validDays = 2): Promise<Authority> {
     const keys = await makeKeys();
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
       serialNumber: newSerial(),
       name: `CN=${commonName}`,
       notBefore: inDays(-2),
-      notAfter: inDays(2),
+      notAfter: inDays(validDays),
       signingAlgorithm: SIGNING,
       keys,
       extensions: extensionsOf({ isAuthority: true }),

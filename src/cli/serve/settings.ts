@@ -17,6 +17,7 @@ import {
   variableOf,
 } from '../../host/settings/flags.ts';
 import { FLAG_RULES } from '../../host/settings/known-flags.ts';
+import { parseGoBoolean } from '../../host/settings/launch.ts';
 
 /** A message to log once the logger exists. */
 export interface SettingNote {
@@ -137,18 +138,16 @@ function shadowed(variable: string): UsageError {
   );
 }
 
-const GO_BOOLEANS = ['1', 't', 'T', 'TRUE', 'true', 'True', '0', 'f', 'F', 'FALSE', 'false', 'False'];
-
 /** Returns the value of a variable, with booleans normalized to `true` or `false`. */
 function checkedVariable(name: ServeFlag, value: string): string {
   if (SERVE_FLAGS[name].kind !== 'boolean') return value;
-  const at = GO_BOOLEANS.indexOf(value);
-  if (at < 0)
+  const isOn = parseGoBoolean(value);
+  if (isOn === undefined)
     throw new UsageError(
       'usage',
       `invalid value ${JSON.stringify(value)} for ${variableOf(name)}: it is neither true nor false`,
     );
-  return at < 6 ? 'true' : 'false';
+  return String(isOn);
 }
 
 function fromFile(
@@ -278,9 +277,9 @@ function readGates(setting: Setting | undefined, gates: Map<string, boolean>): v
     if (part.trim() === '') continue;
     const [name = '', value] = part.split('=').map((text) => text.trim());
     if (value === undefined) throw new UsageError('usage', `missing bool value for ${name}`);
-    const at = GO_BOOLEANS.indexOf(value);
-    if (at < 0)
+    const isOn = parseGoBoolean(value);
+    if (isOn === undefined)
       throw new UsageError('usage', `invalid value of ${name}=${value}: it is neither true nor false`);
-    gates.set(name, at < 6);
+    gates.set(name, isOn);
   }
 }

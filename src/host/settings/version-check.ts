@@ -1,16 +1,20 @@
 /**
- * Checks a configuration file against another etcd version. etcd silently ignores unknown keys, and refuses to start
- * with a few values. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
+ * Checks settings against an etcd version. etcd exits at an unknown flag, ignores an unknown key or variable, and refuses
+ * to start with a few values. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
  */
-import type { ErrorCode, Finding, Severity } from '../../errors.ts';
-import type { Version } from '../../store/versions.ts';
+import { isIP } from 'node:net';
+import { parseDuration } from '../../bytes/text/duration.ts';
+import { type ErrorCode, type Finding, type Severity, UsageError } from '../../errors.ts';
+import { type Address, addressOf, parseUrls } from '../../format/urls.ts';
+import { isSupportedVersion, type Version } from '../../store/versions.ts';
 import { readConfigFile, type Setting } from './config-file.ts';
-import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
+import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
+import { type EtcdSettings, parseGoBoolean } from './launch.ts';
 
 export interface ConfigVerdict {
   findings: Finding[];
-  /** Quota in bytes, or undefined if the file does not set it. */
+  /** Quota in bytes, or undefined if it is not set. */
   quotaBytes: number | undefined;
   learnersMax: number | undefined;
 }
@@ -19,16 +23,33 @@ type Settings = ReadonlyMap<ServeFlag, Setting>;
 
 const CODE: ErrorCode = 'upgrade.setting';
 
-/** Checks the file against version `to`. Throws `usage` if no etcd version could read it. */
+/** Checks a configuration file against version `to`. Throws `usage` if no etcd version could read it. */
 export function judgeConfigFile(file: string, to: Version): ConfigVerdict {
-  const { settings, unknown } = readConfigFile(file);
+  const { settings: values, unknown: unknownKeys } = readConfigFile(file);
+  return judgeSettings({ values, unknownKeys, file, flags: new Map(), errors: [] }, to, file);
+}
+
+/** Checks settings against version `to`. `file` is the file that defines them. */
+export function judgeSettings(given: EtcdSettings, to: Version, file: string): ConfigVerdict {
+  const { values: settings, unknownKeys: unknown, flags } = given;
   const findings: Finding[] = [];
-  const found = (severity: Severity, key: string, message: string, hint?: string): void => {
-    const where = { file, field: key };
+  const found = (severity: Severity, key: string | undefined, message: string, hint?: string): void => {
+    const where = { file: given.file ?? file, ...(key !== undefined && { field: key }) };
     findings.push({ code: CODE, severity, where, message, ...(hint ? { hint } : {}) });
   };
+  for (const message of launchErrorsOf(given)) found('fatal', undefined, message);
+  for (const name of unknownFlagsOf(given, to)) {
+    const other = isServeFlag(name) ? settingIn(to, name, flags.get(name)!) : undefined;
+    const written = other?.includes(': ') ? other.replaceAll(/([\w-]+): /g, '--$1=') : `--${other}`;
+    found(
+      'fatal',
+      name,
+      `etcd ${to} has no flag --${name}`,
+      other ? `write ${written} instead` : `correct or remove --${name}`,
+    );
+  }
   for (const [name, { text }] of settings) {
-    if (isKnownTo(to, name)) continue;
+    if (isKnownTo(to, name) || (!given.file && flags.has(name))) continue;
     const other = settingIn(to, name, text);
     if (asksForNothing(name, text))
       found('note', name, `${name} has no effect and is unknown to etcd ${to}: it can be removed`);
@@ -47,6 +68,51 @@ export function judgeConfigFile(file: string, to: Version): ConfigVerdict {
     return text === undefined ? undefined : Number(text);
   };
   return { findings, quotaBytes: numberOf('quota-backend-bytes'), learnersMax: numberOf('max-learners') };
+}
+
+/** Returns the flags at which version `to` exits. The flags of 3.4 are not recorded. */
+export function unknownFlagsOf({ flags }: EtcdSettings, to: Version): string[] {
+  if (!isSupportedVersion(to)) return [];
+  return [...flags.keys()].filter((name) => !isServeFlag(name) || !isKnownTo(to, name));
+}
+
+/** Returns the reasons why every version exits at these settings. */
+export function launchErrorsOf(settings: EtcdSettings): string[] {
+  const { values, errors, file } = settings;
+  const invalid = [...values].flatMap(([name, { text, origin }]) => {
+    const expected = expectedForm(name, text);
+    return expected === undefined ? [] : `${origin} must be ${expected}`;
+  });
+  const listens = values.get('listen-client-urls');
+  const isUnadvertised = !file && listens !== undefined && !values.has('advertise-client-urls');
+  return [
+    ...errors,
+    ...invalid,
+    ...(isUnadvertised ? [`${listens.origin} needs --advertise-client-urls`] : []),
+  ];
+}
+
+/** Returns undefined if the text is valid. */
+function expectedForm(name: ServeFlag, text: string): string | undefined {
+  const { kind } = SERVE_FLAGS[name];
+  if (kind === 'boolean') return parseGoBoolean(text) === undefined ? 'true or false' : undefined;
+  if (kind === 'integer') return /^[-+]?(?:\d+|0[box])[\da-f_]*$/i.test(text) ? undefined : 'a whole number';
+  if (kind === 'duration')
+    return typeof parseDuration(text) === 'number' ? undefined : 'a duration with a unit';
+  if (name === 'initial-cluster-state')
+    return ['', 'new', 'existing'].includes(text) ? undefined : 'new or existing';
+  if (!name.endsWith('-urls') || text === '') return undefined;
+  try {
+    const urls = parseUrls(text.split(','), (message) => new UsageError('usage', message));
+    const isBindable = (address: Address): boolean =>
+      address.kind === 'unix' || ['', 'localhost'].includes(address.host) || isIP(address.host) > 0;
+    const isChecked = name.startsWith('listen-') && name !== 'listen-metrics-urls';
+    return !isChecked || urls.map(addressOf).every(isBindable)
+      ? undefined
+      : 'URLs with IP addresses, not host names';
+  } catch {
+    return 'URLs of the form https://host:port';
+  }
 }
 
 /** Returns whether the key can be removed from the file without changing the server's behaviour. */

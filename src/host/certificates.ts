@@ -1,0 +1,177 @@
+/** Reads the certificates of a host, and chooses the files with which a client reaches its etcd. */
+import { X509Certificate } from 'node:crypto';
+import { accessSync, constants } from 'node:fs';
+import type { EndpointOptions } from '../client/with-client.ts';
+import { ToolError } from '../errors.ts';
+import { type KeyPair, readAuthorities, readKeyPair } from '../format/tls/files.ts';
+import { isForHost } from '../format/tls/names.ts';
+import { pemBlocks } from '../format/tls/pem.ts';
+import { addressOf } from '../format/urls.ts';
+import { type Host, settingPath } from './host.ts';
+import type { ServeFlag } from './settings/flags.ts';
+import { isSwitchedOn, settingList } from './settings/launch.ts';
+
+const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
+const CHAIN_LENGTH_MAX = 8;
+
+/** The certificates of a file, or the reason why it has none. */
+export interface CertificateFile {
+  path: string;
+  /** For a key pair, the leaf is first. */
+  certificates: X509Certificate[];
+  /** The reason why etcd cannot use the file. */
+  problem?: string;
+  /** Set if this process may not read the file. etcd may still be allowed to. */
+  isHidden?: boolean;
+}
+
+export interface PairFile extends CertificateFile {
+  /** The purpose of the pair. `peer client` is a separate pair for the calls to peers. */
+  role: 'server' | 'peer' | 'peer client' | 'API server' | 'operator';
+  keyPath: string;
+  pem?: KeyPair;
+  /** The CAs with which the user of the pair checks the other side. */
+  authorities: CertificateFile | undefined;
+}
+
+function isHidden(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
+}
+
+function readWith<T extends object>(
+  paths: readonly string[],
+  read: () => T,
+): (T | object) & Omit<CertificateFile, 'path'> {
+  if (paths.some(isHidden)) return { certificates: [], isHidden: true };
+  try {
+    return { certificates: [], ...read() };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    return { certificates: [], problem: error.message };
+  }
+}
+
+function readPairFile(
+  role: PairFile['role'],
+  [path, keyPath = '', caPath]: readonly [string, ...Array<string | undefined>],
+): PairFile {
+  const pair = readWith([path, keyPath], () => {
+    const pem = readKeyPair(path, keyPath);
+    return { pem, certificates: pemBlocks(Buffer.from(pem.cert)).flatMap(({ text }) => parseOrSkip(text)) };
+  });
+  const authorities = caPath
+    ? { path: caPath, ...readWith([caPath], () => ({ certificates: readAuthorities(caPath) })) }
+    : undefined;
+  return { role, path, keyPath, authorities, ...pair };
+}
+
+/** Go parses only the leaf of a key pair. */
+function parseOrSkip(pem: string): X509Certificate[] {
+  try {
+    return [new X509Certificate(pem)];
+  } catch {
+    return [];
+  }
+}
+
+const isSecure = (url: string): boolean => addressOf(url).isSecure;
+
+/** Returns the key pairs that etcd and its local clients use. Only the files of a side with TLS count. */
+export function readPairFiles(host: Host): PairFile[] {
+  const pairOf = (role: PairFile['role'], ...flags: [ServeFlag, ServeFlag, ServeFlag]): PairFile[] => {
+    const [cert, ...others] = flags.map((flag) => settingPath(host, flag));
+    return cert === undefined ? [] : [readPairFile(role, [cert, ...others])];
+  };
+  const listens = (flag: ServeFlag): boolean => settingList(host.settings, flag).some(isSecure);
+  const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
+    readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
+  );
+  const ofClients = [...pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file'), ...clients];
+  const ofPeers = [
+    ...pairOf('peer', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'),
+    ...pairOf('peer client', 'peer-client-cert-file', 'peer-client-key-file', 'peer-trusted-ca-file'),
+  ];
+  return [
+    ...(listens('listen-peer-urls') ? ofPeers : []),
+    ...(listens('listen-client-urls') ? ofClients : []),
+  ];
+}
+
+export const isValidAt = (certificate: X509Certificate, timeMs: number): boolean =>
+  Date.parse(certificate.validFrom) <= timeMs && timeMs <= Date.parse(certificate.validTo);
+
+/** Returns whether a leaf may log in as a client. */
+export const isForClients = ({ keyUsage }: X509Certificate): boolean =>
+  keyUsage?.includes(CLIENT_AUTH) ?? true;
+
+/**
+ * Returns the certificates from a leaf to one in `authorities`, or undefined if there is no such chain. Dates only
+ * choose among several issuers.
+ */
+export function chainTo(
+  [leaf, ...intermediates]: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+  nowMs: number,
+): X509Certificate[] | undefined {
+  const issuers = [...authorities, ...intermediates].sort(
+    (a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)),
+  );
+  const chain = leaf ? [leaf] : [];
+  for (let last = leaf; last && chain.length < CHAIN_LENGTH_MAX;) {
+    const signed = last;
+    if (authorities.some(({ raw }) => raw.equals(signed.raw))) return chain;
+    last = issuers.find(
+      (one) => !chain.includes(one) && one.subject === signed.issuer && signed.verify(one.publicKey),
+    );
+    if (last) chain.push(last);
+  }
+  return undefined;
+}
+
+/** Returns the pairs for a request to a client port, best first. etcd's own pairs often work there too. */
+export function clientPairsOf(pairs: readonly PairFile[], nowMs: number): PairFile[] {
+  const trusted = pairs.find(({ role }) => role === 'server')?.authorities?.certificates;
+  const isAccepted = ({ certificates }: PairFile): boolean =>
+    (trusted ? chainTo(certificates, trusted, nowMs) : certificates)?.every((one) => isValidAt(one, nowMs)) ??
+    false;
+  const rankOf = (pair: PairFile): number =>
+    2 * Number(!isAccepted(pair)) + Number(!['operator', 'API server'].includes(pair.role));
+  return pairs
+    .filter(({ pem, certificates }) => pem && isForClients(certificates[0]!))
+    .sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Returns the URL at which this machine reaches a listener. */
+export function dialUrlOf(listenUrl: string): string {
+  return listenUrl.replace(/\/\/(?:0\.0\.0\.0|\[::\]|):/, '//127.0.0.1:');
+}
+
+/** Returns the endpoint and the TLS files for a client on the host. It verifies the server, unless etcd has made its own certificate. */
+export function hostConnectionOf(
+  host: Host,
+): Pick<EndpointOptions, 'endpoint' | 'caFile' | 'certFile' | 'keyFile' | 'skipsVerify'> {
+  const { settings } = host;
+  const [pairs, nowMs] = [readPairFiles(host), Date.now()];
+  const server = pairs.find(({ role }) => role === 'server');
+  const [leaf] = server?.certificates ?? [];
+  const listened = settingList(settings, 'listen-client-urls').map(dialUrlOf);
+  const named = listened.map((url) => url.replace('//127.0.0.1:', '//localhost:'));
+  const urls = [...listened, ...named, ...settingList(settings, 'advertise-client-urls')];
+  const fits = (url: string): boolean =>
+    !isSecure(url) || !leaf || isForHost(leaf, URL.parse(url)?.hostname ?? '');
+  const endpoint = urls.find(fits) ?? urls[0]!;
+  if (!pairs.some(({ role }) => role === 'server'))
+    return { endpoint, skipsVerify: isSecure(endpoint) && isSwitchedOn(settings, 'auto-tls') };
+  const signs = (file: CertificateFile | undefined): boolean =>
+    file !== undefined && (!leaf || chainTo(server!.certificates, file.certificates, nowMs) !== undefined);
+  const client =
+    clientPairsOf(pairs, nowMs)[0] ?? pairs.find(({ role, isHidden: hidden }) => hidden && role !== 'peer');
+  // Without a CA that signs it, the certificate of the server is trusted itself.
+  const caFile = (pairs.map(({ authorities }) => authorities).find(signs) ?? server!).path;
+  return { endpoint, caFile, certFile: client?.path, keyFile: client?.keyPath };
+}

@@ -1,0 +1,112 @@
+/**
+ * Builds the commands that change settings of a stopped etcd. Each command is derived from the text that its file has
+ * now. If any setting cannot be changed with certainty, there are no commands at all.
+ */
+import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { type Host, isRancher, type Service } from './host.ts';
+import { type ServeFlag, variableOf } from './settings/flags.ts';
+
+/** New values by flag name. Undefined removes a setting. */
+export type SettingChanges = ReadonlyMap<ServeFlag, string | undefined>;
+
+type TextFile = Service['files'][number] & { text: string };
+/** A command, and the file that it changes. */
+type Edit = { command: string; file: Pick<TextFile, 'form'> };
+
+/** Values that need no quoting in YAML, in a unit and in sed. */
+const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
+
+/** Returns the commands, or undefined if the operator must edit the files. */
+export function editCommands(host: Host, changes: SettingChanges): string[] | undefined {
+  const { service, root, settings } = host;
+  if (!service || isRancher(host)) return undefined;
+  const files = service.files.map((file) => ({
+    ...file,
+    text: (root.read(file.path) ?? '').replaceAll(/^\s*#.*$/gm, ''),
+  }));
+  const edits: Edit[] = [];
+  // A new flag of a pod is placed beside an old one, so removals come last.
+  for (const [name, value] of [...changes].sort(
+    ([, a], [, b]) => Number(a === undefined) - Number(b === undefined),
+  )) {
+    const isFlag = settings.flags.has(name) && (!settings.file || value === undefined);
+    const old = isFlag ? settings.flags.get(name) : settings.values.get(name)?.text;
+    if (old === value) continue;
+    if (value !== undefined && !PLAIN_VALUE.test(value)) return undefined;
+    const found = isFlag
+      ? changeFlag(files, { name, old: old!, value })
+      : settings.file
+        ? changeKey(host, name, value)
+        : changeOther(files, { name, old, value });
+    if (found.length === 0) return undefined;
+    edits.push(...found);
+  }
+  const reload = edits.some(({ file }) => file.form === 'unit') ? ['systemctl daemon-reload'] : [];
+  return [...edits.map(({ command }) => command), ...reload];
+}
+
+interface Change {
+  name: ServeFlag;
+  old: string | undefined;
+  value: string | undefined;
+}
+
+const sed = (script: string, file: Pick<TextFile, 'form' | 'stoppedPath'>): Edit => ({
+  command: `sed -i ${argument(script)} ${pathArgument(file.stoppedPath)}`,
+  file,
+});
+
+const append = (line: string, file: Pick<TextFile, 'form' | 'stoppedPath'>): Edit => ({
+  command: `printf '\\n%s\\n' ${argument(line)} >> ${pathArgument(file.stoppedPath)}`,
+  file,
+});
+
+const literal = (text: string): string => text.replaceAll(/[[\]*^$\\#]/g, '\\$&');
+
+function changeFlag(files: readonly TextFile[], { name, old, value }: Change): Edit[] {
+  const forms = ['=', ' '].flatMap((gap) =>
+    ['', '"', "'"].map((quote) => `--${name}${gap}${quote}${old}${quote}`),
+  );
+  return files.flatMap((file) => {
+    const words = [...forms, ...(old === 'true' ? [`--${name}`] : [])];
+    const written = words.find((word) =>
+      file.text
+        .split(word)
+        .slice(1)
+        .some((rest) => /^(?:["'\s]|$)/.test(rest)),
+    );
+    if (written === undefined) return [];
+    if (value !== undefined) return sed(`s#${literal(written)}#--${name}=${value}#`, file);
+    if (file.form !== 'manifest') return sed(`s#${literal(written)}##`, file);
+    return isListItem(file, written) ? sed(`\\#${literal(written)}#d`, file) : [];
+  });
+}
+
+/** Returns whether a word is the only item of its line in a YAML list. */
+const isListItem = ({ text }: TextFile, word: string): boolean =>
+  text.split('\n').some((line) => /^\s*- +(["']?)(.*?)\1\s*$/.exec(line)?.[2] === word);
+
+function changeKey({ root, settings }: Host, name: ServeFlag, value: string | undefined): Edit[] {
+  const file = { form: 'variables', stoppedPath: settings.file! } as const;
+  const text = root.read(settings.file!) ?? '';
+  const isOneLine = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm').test(`${text}\n`);
+  if (/^\s*\{/.test(text) || (settings.values.has(name) && !isOneLine)) return [];
+  return [sed(`/^${name}:/d`, file), ...(value === undefined ? [] : [append(`${name}: ${value}`, file)])];
+}
+
+/** Changes a variable, or adds a setting. */
+function changeOther(files: readonly TextFile[], { name, old, value }: Change): Edit[] {
+  const last = files.at(-1)!;
+  const variable = variableOf(name);
+  if (last.form === 'manifest') {
+    const anchor = /^\s*- +["']?(--(?:data-dir|name)=)/m.exec(last.text)?.[1];
+    if (old !== undefined || anchor === undefined || last.text.includes(variable)) return [];
+    return [sed(`s#^\\( *- *\\).*${anchor}.*#&\\n\\1--${name}=${value}#`, last)];
+  }
+  // The last assignment wins, and etcd ignores an empty variable.
+  const line = `${variable}=${value ?? ''}`;
+  return [
+    append(last.form === 'unit' ? '[Service]' : line, last),
+    ...(last.form === 'unit' ? [append(`Environment=${line}`, last)] : []),
+  ];
+}

@@ -1,0 +1,95 @@
+/** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
+import { isThere } from '../bytes/disk/directory.ts';
+import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { ToolError } from '../errors.ts';
+import { memberDatabaseOf } from '../member/paths.ts';
+import { dataDirOf, type Host } from './host.ts';
+import { readProcesses } from './readers/process.ts';
+import { readRancherServers } from './readers/rancher.ts';
+import { apiServerOf, readStaticPod, readStoppedPod } from './readers/static-pod.ts';
+import { readUnits } from './readers/unit.ts';
+import { Root } from './root.ts';
+
+export interface HostOptions {
+  /** Directory below which the files of the host lie. Defaults to `/`. */
+  root?: string | undefined;
+  /** Selects one of several installations, by its kind or by the path that defines it. */
+  installation?: string | undefined;
+}
+
+/** Installations that have tools of their own: a path that shows each, its description, and the tool. */
+const OTHERS: ReadonlyArray<readonly [path: string, what: string, hint: string]> = [
+  [
+    '/etc/kubernetes/manifests/etcd-pod.yaml',
+    'OpenShift',
+    'use oc get clusteroperator etcd, and cluster-restore.sh for a restore',
+  ],
+  ['/var/lib/k0s', 'k0s', 'use k0s status and k0s etcd member-list, and k0s restore for a restore'],
+  [
+    '/system/secrets/etcd',
+    'Talos',
+    'use talosctl etcd status, and talosctl bootstrap --recover-from for a restore',
+  ],
+  [
+    '/opt/bitnami/etcd',
+    'the etcd image of Bitnami',
+    'read the log of the container, and use ETCD_START_FROM_SNAPSHOT for a restore',
+  ],
+  ['/var/lib/rancher/k3s/server/db/state.db', 'k3s with SQLite, not etcd', 'use journalctl -u k3s'],
+  [
+    '/var/lib/rancher/k3s/server',
+    'k3s without a configuration of etcd',
+    'use journalctl -u k3s; if the data is lost, k3s server --cluster-reset restores it',
+  ],
+  [
+    '/var/lib/rancher/rke2/server',
+    'RKE2 without a configuration of etcd',
+    'use journalctl -u rke2-server; if the data is lost, rke2 server --cluster-reset restores it',
+  ],
+];
+
+/** Returns the installations that a service or the kubelet starts. Throws `io.` errors. */
+export function listServices(root: Root): Host[] {
+  const units = readUnits(root);
+  const others = [...readRancherServers(root), ...readStaticPod(root)];
+  // A package can leave a unit that is never used.
+  const used = units.filter(
+    (unit) => unit.isEnabled || isLockedByOther(memberDatabaseOf(`${dataDirOf(unit)}/member`)),
+  );
+  if (others.length + used.length > 0) return [...others, ...used];
+  const withData = units.filter((unit) => isThere(`${dataDirOf(unit)}/member`));
+  const stopped = readStoppedPod(root);
+  return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
+}
+
+/** Returns the etcd of the host. Throws `host.none`, `host.several` and `io.` errors. */
+export function findHost({ root: path, installation }: HostOptions = {}): Host {
+  const root = new Root(path);
+  const isSelected = ({ kind, source }: Host): boolean => [undefined, kind, source].includes(installation);
+  const services = listServices(root).filter(isSelected);
+  const other =
+    installation === undefined ? OTHERS.find(([marker]) => isThere(root.resolve(marker))) : undefined;
+  if (services.length === 0 && other)
+    throw new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
+  const hosts = services.length > 0 ? services : readProcesses(root).filter(isSelected);
+  if (hosts.length === 1) return hosts[0]!;
+  if (hosts.length === 0) throw noEtcd(root);
+  const lines = hosts.map(
+    (host) => `  --installation ${host.source}   (${host.kind}, data in ${dataDirOf(host)})`,
+  );
+  throw new ToolError('host.several', `this host has ${hosts.length} installations of etcd`, {
+    hint: ['select one:', ...lines].join('\n'),
+  });
+}
+
+function noEtcd(root: Root): ToolError {
+  const servers = (apiServerOf(root)?.servers ?? []).map((url) => URL.parse(url)?.host ?? '');
+  if (servers.length > 0)
+    return new ToolError('host.none', `this host has no etcd: its API server uses ${servers.join(', ')}`, {
+      hint: 'run etcdkit doctor on those hosts',
+    });
+  const where = root.path === '/' ? 'on this host' : `below ${root.path}`;
+  return new ToolError('host.none', `there is no static pod, unit or process of etcd ${where}`, {
+    hint: 'run this as root on the host of a member; for a data directory alone, run etcdkit verify DIR',
+  });
+}

@@ -1,0 +1,101 @@
+/** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
+import { join, posix } from 'node:path';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import type { MinorVersion } from '../store/versions.ts';
+import type { Account, Root } from './root.ts';
+import type { ServeFlag } from './settings/flags.ts';
+import { type EtcdSettings, settingText } from './settings/launch.ts';
+
+export type HostKind = 'kubeadm' | 'k3s' | 'rke2' | 'systemd' | 'process';
+
+/** A directory of the host, and the path at which etcd sees it. */
+export interface Mount {
+  inside: string;
+  outside: string;
+}
+
+/** The TLS files of a client of this etcd. */
+export interface ClientFiles {
+  /** Set if the API server uses the files. Other files are for operators. */
+  isApiServer?: boolean;
+  caFile: string | undefined;
+  certFile: string;
+  keyFile: string;
+}
+
+/** A fault of the files from which the kubelet starts etcd. */
+export type ManifestFault =
+  | { kind: 'invalid'; reason: string }
+  | { kind: 'missing' }
+  | { kind: 'moved' }
+  | { kind: 'doubled'; others: string[] };
+
+/** The commands that control etcd. */
+export interface Service {
+  stop: string[];
+  start: string[];
+  /** The files that hold flags or variables, each with the path that it has after `stop`. */
+  files: Array<{ path: string; stoppedPath: string; form: 'manifest' | 'unit' | 'variables' }>;
+}
+
+export interface Host {
+  kind: HostKind;
+  root: Root;
+  /** The file that defines etcd. */
+  source: string;
+  settings: EtcdSettings;
+  view: FileView;
+  /** The version in the tag of an image, or else the program that can report it. */
+  version: MinorVersion | { program: string } | undefined;
+  /** Undefined if the user of etcd is unknown. */
+  account: Account | undefined;
+  clients: ClientFiles[];
+  /** Undefined for a process that no known service has started. */
+  service: Service | undefined;
+  /** The log of a static pod, or that of a unit. */
+  log: { podDirectory: string } | { unit: string } | undefined;
+  manifestFault?: ManifestFault | undefined;
+}
+
+/** The file system as etcd sees it. */
+export interface FileView {
+  root: Root;
+  workingDirectory: string;
+  /** If there are none, etcd sees all files of the root. */
+  mounts: readonly Mount[];
+}
+
+/** Returns the mount that holds a path of etcd. */
+export function mountOf({ mounts, workingDirectory }: FileView, path: string): Mount | undefined {
+  const absolute = `${posix.resolve(workingDirectory, path)}/`;
+  const holding = mounts.filter(({ inside }) => absolute.startsWith(posix.join(inside, '/')));
+  return holding.sort((a, b) => b.inside.length - a.inside.length)[0];
+}
+
+/** Returns the path on this machine for a path of etcd. */
+export function localPathIn(view: FileView, path: string): string {
+  const absolute = posix.resolve(view.workingDirectory, path);
+  const mount = mountOf(view, path);
+  return view.root.resolve(
+    mount ? posix.join(mount.outside, posix.relative(mount.inside, absolute)) : absolute,
+  );
+}
+
+/** Returns the path on this machine of a setting, or undefined if it is not set. */
+export function settingPath({ settings, view }: Host, name: ServeFlag): string | undefined {
+  const path = settingText(settings, name);
+  return path === '' ? undefined : localPathIn(view, path);
+}
+
+export function dataDirOf(host: Host): string {
+  return (
+    settingPath(host, 'data-dir') ?? localPathIn(host.view, `${settingText(host.settings, 'name')}.etcd`)
+  );
+}
+
+export function hostWalDirOf(host: Host): string {
+  return settingPath(host, 'wal-dir') ?? join(dataDirOf(host), MEMBER_DIRECTORY, WAL_DIRECTORY);
+}
+
+/** Returns whether the host's own program manages the membership, the settings and the restore. */
+export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3s' || kind === 'rke2';

@@ -1,0 +1,125 @@
+/** Reads the end of etcd's log, and splits it into the runs of the process. */
+import { execFile } from 'node:child_process';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isFile } from '../bytes/disk/directory.ts';
+import { openFile, readAt } from '../bytes/disk/source.ts';
+import { ToolError } from '../errors.ts';
+import { type Host, localPathIn } from './host.ts';
+import { settingList } from './settings/launch.ts';
+
+const TAIL_BYTES = 4 << 20;
+const JOURNAL_LINES = 5000;
+const RUNS_READ = 3;
+const ERROR_LENGTH_MAX = 400;
+
+/** One start of etcd. */
+export interface LoggedRun {
+  /** Time from the start to the signal that stopped it. Undefined if the log lacks either, or has a fatal error. */
+  stoppedAfterMs: number | undefined;
+  /** The last fatal line, or else the last other one with an error. Secrets are removed. */
+  lastError: string | undefined;
+}
+
+const START = /"msg":"Running: "|etcdmain: etcd Version: /;
+const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
+const FATAL =
+  /"level":"(?:fatal|panic)"|level=fatal|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
+const ERROR = /"level":"(?:error|warn)".*"error":"|level=error| E \| /;
+
+/** Returns the last runs, oldest first. The list is empty if there is no log. */
+export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun[]> {
+  try {
+    const texts = await textsOf(host, timeoutMs);
+    const runs = texts.flatMap((text) => splitRuns(text.split('\n').filter((line) => line !== '')));
+    return runs.slice(-RUNS_READ).map(summaryOf);
+  } catch (error) {
+    if (error instanceof ToolError) return [];
+    throw error;
+  }
+}
+
+async function textsOf({ log, root, settings, view }: Host, timeoutMs: number): Promise<string[]> {
+  const outputs = settingList(settings, 'log-outputs').filter((output) => output.includes('/'));
+  const file = outputs.map((output) => localPathIn(view, output)).find(isFile);
+  if (file !== undefined) return [tailOf(file)];
+  if (!log) return [];
+  if ('unit' in log) {
+    const args = ['-u', log.unit, '-o', 'cat', '-n', `${JOURNAL_LINES}`, '--no-pager'];
+    if (root.path !== '/') args.push(`--root=${root.path}`);
+    const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 16 * TAIL_BYTES } as const;
+    return [
+      await new Promise((resolve) => execFile('journalctl', args, limits, (_, stdout) => resolve(stdout))),
+    ];
+  }
+  const pods = root.list(log.podDirectory).filter((name) => name.startsWith('kube-system_etcd-'));
+  const folders = pods.map((name) => join(log.podDirectory, name, 'etcd'));
+  const logsIn = (folder: string): string[] =>
+    root
+      .list(folder)
+      .filter((name) => /^\d+\.log$/.test(name))
+      .sort((a, b) => Number.parseInt(a) - Number.parseInt(b))
+      .map((name) => root.resolve(join(folder, name)))
+      .filter(isFile);
+  // A changed manifest gets a new directory.
+  const timeOf = (paths: readonly string[]): number =>
+    paths.length === 0 ? 0 : statSync(paths.at(-1)!).mtimeMs;
+  const newest =
+    folders
+      .map(logsIn)
+      .sort((a, b) => timeOf(a) - timeOf(b))
+      .at(-1) ?? [];
+  // Each line is `TIME STREAM F TEXT`. With P in place of F, the next line continues it.
+  return newest
+    .slice(-RUNS_READ)
+    .map((path) => tailOf(path).replaceAll(/^\S+ std(?:out|err) (?:F |P (.*)\n)/gm, '$1'));
+}
+
+function tailOf(path: string): string {
+  using source = openFile(path);
+  const size = Math.min(source.size, TAIL_BYTES);
+  return Buffer.from(readAt(source, source.size - size, size)).toString();
+}
+
+function splitRuns(lines: readonly string[]): string[][] {
+  const starts = lines.flatMap((line, at) => (START.test(line) ? at : []));
+  // The lines before the first start of a file belong to it, or to a run that has mostly left the log.
+  return lines.length === 0
+    ? []
+    : (starts.length === 0 ? [0] : starts).map((at, i) => lines.slice(at, starts[i + 1]));
+}
+
+function summaryOf(lines: readonly string[]): LoggedRun {
+  const fatal = lines.findLast((line) => FATAL.test(line));
+  const signalAt = lines.findIndex((line) => SIGNAL.test(line));
+  const isStopped = START.test(lines[0]!) && signalAt >= 0 && fatal === undefined;
+  // A shutdown logs errors of its own.
+  const error =
+    fatal ??
+    lines
+      .slice(0, signalAt < 0 ? undefined : signalAt + 1)
+      .findLast((line) => ERROR.test(line) || SIGNAL.test(line));
+  return {
+    stoppedAfterMs: isStopped ? timeOfLine(lines[signalAt]!) - timeOfLine(lines[0]!) : undefined,
+    lastError: error && withoutSecrets(messageOf(error)).slice(0, ERROR_LENGTH_MAX),
+  };
+}
+
+const timeOfLine = (line: string): number => Date.parse(/\d{4}-\d\d-\d\d[T ][\d:.]+/.exec(line)?.[0] ?? '');
+
+function messageOf(line: string): string {
+  try {
+    const { msg, error } = JSON.parse(line) as Record<string, string | undefined>;
+    return [msg, error].filter(Boolean).join(': ');
+  } catch {
+    return line;
+  }
+}
+
+function withoutSecrets(text: string): string {
+  return text
+    .replaceAll(/-----BEGIN.*|K10[\da-f]+::\S+/gs, '***')
+    .replaceAll(/((?:token|password|secret)[\w-]*"?(?:=|":\s*))\S+/gi, '$1***')
+    .replaceAll(/(invalid (?:boolean )?value )".*?"/g, '$1"***"')
+    .replaceAll(/\/\/[^\s/]+@/g, '//***@');
+}

@@ -1,0 +1,90 @@
+/** Reads processes and TCP sockets from Linux's `/proc`. A process that has ended or is hidden counts as absent. */
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { SocketAddress } from 'node:net';
+import { endianness } from 'node:os';
+
+export interface SocketEnd {
+  /** An IPv4 address, also if the socket maps it to IPv6, or an IPv6 address. */
+  host: string;
+  port: number;
+}
+
+export interface TcpSocket {
+  local: SocketEnd;
+  remote: SocketEnd;
+  isListening: boolean;
+  inode: string;
+}
+
+const LISTEN_STATE = '0A';
+
+function orNothing<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+export const readProcessFile = (path: string): string | undefined =>
+  orNothing(() => readFileSync(path, 'utf8'));
+export const readProcessLink = (path: string): string | undefined => orNothing(() => readlinkSync(path));
+
+/** Returns the pids in a directory such as `/proc`. */
+export function listPids(proc = '/proc'): number[] {
+  const names = orNothing(() => readdirSync(proc)) ?? [];
+  return names.filter((name) => /^\d+$/.test(name)).map(Number);
+}
+
+/** Returns the targets of the open descriptors of a process: paths, and names such as `socket:[123]`. */
+export function openFilesOf(pid: number): string[] {
+  const names = orNothing(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
+  return names.flatMap((name) => readProcessLink(`/proc/${pid}/fd/${name}`) ?? []);
+}
+
+/** Returns whether a process has the database of any member open. */
+export const hasMemberOpen = (pid: number): boolean =>
+  openFilesOf(pid).some((path) => path.includes('/member/snap/db'));
+
+/** Returns a name such as `process 412 (nginx)`. The arguments are left out, because they can hold secrets. */
+export function describeProcess(pid: number | undefined): string {
+  const name = pid === undefined ? undefined : readProcessFile(`/proc/${pid}/comm`)?.trim();
+  return name === undefined ? 'another process' : `process ${pid} (${name})`;
+}
+
+/** Returns the sockets of this network namespace, or undefined if the system does not list them. */
+export function listSockets(): TcpSocket[] | undefined {
+  const [four, six = ''] = ['tcp', 'tcp6'].map((name) => readProcessFile(`/proc/net/${name}`));
+  if (four === undefined) return undefined;
+  const rows = `${four}${six}`.split('\n').map((line) => line.trim().split(/\s+/));
+  return rows
+    .filter(([number = '']) => number.endsWith(':'))
+    .map((row) => ({
+      local: endOf(row[1]!),
+      remote: endOf(row[2]!),
+      isListening: row[3] === LISTEN_STATE,
+      inode: row[9]!,
+    }));
+}
+
+/** Parses `0100007F:094B`. The address consists of 32-bit words in the byte order of the machine. */
+function endOf(text: string): SocketEnd {
+  const [digits = '', port = ''] = text.split(':');
+  const bytes = Buffer.from(digits, 'hex');
+  if (endianness() === 'LE') bytes.swap32();
+  const hex = bytes.toString('hex');
+  const isFour = bytes.length === 4 || /^0{20}ffff/.test(hex);
+  const host = isFour
+    ? bytes.subarray(-4).join('.')
+    : new SocketAddress({ address: hex.match(/.{4}/g)!.join(':'), family: 'ipv6' }).address;
+  return { host, port: Number.parseInt(port, 16) };
+}
+
+/** Returns the pid for the inode of each socket whose process is visible. */
+export function socketOwners(): Map<string, number> {
+  const owners = new Map<string, number>();
+  for (const pid of listPids())
+    for (const name of openFilesOf(pid))
+      if (name.startsWith('socket:[')) owners.set(name.slice('socket:['.length, -1), pid);
+  return owners;
+}

@@ -1,0 +1,56 @@
+/** Reads etcd from the arguments and the environment of a running process. */
+import { statSync } from 'node:fs';
+import { isDirectory } from '../../bytes/disk/directory.ts';
+import { type Host, localPathIn } from '../host.ts';
+import { hasMemberOpen, listPids, readProcessFile, readProcessLink } from '../processes.ts';
+import { Root } from '../root.ts';
+import { readLaunch } from '../settings/launch.ts';
+import { isEtcdProgram, startsMember } from './unit.ts';
+
+/** Returns the running members. */
+export function readProcesses(root: Root): Host[] {
+  return listPids(root.resolve('/proc')).flatMap((pid) => readProcess(root, pid) ?? []);
+}
+
+/** Returns undefined if the process is not a member, or its environment is hidden. */
+export function readProcess(root: Root, pid: number): Host | undefined {
+  const source = root.resolve(`/proc/${pid}`);
+  const wordsIn = (name: string): string[] | undefined =>
+    readProcessFile(`${source}/${name}`)?.split('\0').slice(0, -1);
+  const words = wordsIn('cmdline') ?? [];
+  // A program that holds several tools takes the name of one as its first argument.
+  const at = words.slice(0, 2).findIndex(isEtcdProgram);
+  const args = words.slice(at + 1);
+  if (at < 0 || !startsMember(args) || (at > 0 && !hasMemberOpen(pid))) return undefined;
+  const variables = wordsIn('environ');
+  if (!variables) return undefined;
+  const environment = Object.fromEntries(variables.map((word) => word.split(/=(.*)/s, 2))) as Record<
+    string,
+    string
+  >;
+  const view = {
+    root: rootOf(root, source),
+    workingDirectory: readProcessLink(`${source}/cwd`) ?? '/',
+    mounts: [],
+  };
+  return {
+    kind: 'process',
+    root,
+    source,
+    settings: readLaunch({ args, environment }, (file) => localPathIn(view, file)),
+    view,
+    version: undefined,
+    account: undefined,
+    clients: [],
+    service: undefined,
+    log: undefined,
+  };
+}
+
+/** A process in a container has a root of its own. */
+function rootOf(root: Root, source: string): Root {
+  const own = `${source}/root/`;
+  if (!isDirectory(own)) return root;
+  const [inner, outer] = [statSync(own), statSync(root.path)];
+  return inner.dev === outer.dev && inner.ino === outer.ino ? root : new Root(own);
+}

@@ -1,0 +1,211 @@
+/** Reads etcd from the static pod of kubeadm. The kubelet loads every file of its directory without a leading dot. */
+import { statSync } from 'node:fs';
+import { hostname, networkInterfaces } from 'node:os';
+import { basename, posix } from 'node:path';
+import { isFile, isThere } from '../../bytes/disk/directory.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
+import { parseYaml } from '../../format/yaml.ts';
+import { parseVersion } from '../../store/versions.ts';
+import {
+  type ClientFiles,
+  dataDirOf,
+  type FileView,
+  type Host,
+  localPathIn,
+  type ManifestFault,
+  type Service,
+} from '../host.ts';
+import type { Root } from '../root.ts';
+import { type Launch, readLaunch, settingList } from '../settings/launch.ts';
+
+const MANIFESTS = '/etc/kubernetes/manifests';
+const MANIFEST = `${MANIFESTS}/etcd.yaml`;
+const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
+const PKI = '/etc/kubernetes/pki/etcd';
+/** The directories to which operators move the manifest in order to stop etcd. */
+const STOP_DIRECTORIES = ['/etc/kubernetes', MANIFESTS, '/etc/kubernetes/tmp', '/root'];
+const MANIFEST_BYTES_MAX = 1 << 20;
+
+interface SecurityContext {
+  runAsUser?: number;
+  runAsGroup?: number;
+  supplementalGroups?: number[];
+}
+
+interface Container {
+  name?: string;
+  image?: string;
+  command?: string[];
+  args?: string[];
+  workingDir?: string;
+  env?: Array<{ name: string; value?: string }>;
+  volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string }>;
+  securityContext?: SecurityContext;
+}
+
+interface Pod {
+  kind?: string;
+  spec?: {
+    containers?: Container[];
+    volumes?: Array<{ name: string; hostPath?: { path: string } }>;
+    securityContext?: SecurityContext;
+  };
+}
+
+/** The container of one program in a manifest. */
+export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version'> {
+  launch: Launch;
+}
+
+/** Returns the container that runs `program`, or the reason why the text has none. The reason does not quote the text. */
+export function readPodProgram(text: string, program: string, root: Root): PodProgram | string {
+  try {
+    const pod = parseYaml(text, { uniqueKeys: false, logLevel: 'error' }) as Pod | null;
+    const runs = ({ command = [], name }: Container): boolean =>
+      basename(command[0] ?? name ?? '') === program;
+    const container = pod?.kind === 'Pod' ? pod.spec?.containers?.find(runs) : undefined;
+    if (!container) return `it has no pod with a container that runs ${program}`;
+    const words = [...(container.command?.slice(1) ?? []), ...(container.args ?? [])];
+    if (words.some((word) => typeof word !== 'string')) return 'an argument of its container is not a text';
+    return programOf(pod!, container, root);
+  } catch (error) {
+    const line = (error as { linePos?: Array<{ line: number }> }).linePos?.[0]?.line;
+    return line === undefined ? 'a field of its pod has the wrong type' : `line ${line} is not valid YAML`;
+  }
+}
+
+function programOf({ spec }: Pod, container: Container, root: Root): PodProgram {
+  const { command = [], args = [], env = [], volumeMounts = [], image = '' } = container;
+  const environment = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
+  const expand = (word: string): string =>
+    word.replaceAll(/\$\((\w+)\)/g, (whole, name: string) => environment[name] ?? whole);
+  const mounts = volumeMounts.flatMap(({ name, mountPath, subPath = '' }) => {
+    const outside = spec!.volumes?.find((volume) => volume.name === name)?.hostPath?.path;
+    return outside === undefined
+      ? []
+      : { inside: posix.resolve('/', mountPath), outside: posix.join(outside, subPath) };
+  });
+  const {
+    runAsUser = 0,
+    runAsGroup = 0,
+    supplementalGroups = [],
+  } = { ...spec!.securityContext, ...container.securityContext };
+  return {
+    launch: { args: [...command.slice(1), ...args].map(expand), environment },
+    view: { root, workingDirectory: container.workingDir ?? '/', mounts },
+    account: { uid: runAsUser, gids: [runAsGroup, ...supplementalGroups] },
+    version: parseVersion(/:v?(\d+\.\d+\.\d+)[^/]*$/.exec(image)?.[1] ?? ''),
+  };
+}
+
+/** Returns the manifests of etcd in a directory, as paths of the host. */
+function manifestsIn(root: Root, directory: string, isWanted: (name: string) => boolean): string[] {
+  return root
+    .list(directory)
+    .filter(isWanted)
+    .map((name) => posix.join(directory, name))
+    .filter((path) => isFile(root.resolve(path)) && statSync(root.resolve(path)).size < MANIFEST_BYTES_MAX)
+    .filter((path) => typeof readPodProgram(root.read(path) ?? '', 'etcd', root) !== 'string');
+}
+
+/** Returns the static pod that the kubelet runs or cannot read, if there is one. */
+export function readStaticPod(root: Root): Host[] {
+  const loaded = manifestsIn(root, MANIFESTS, (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST);
+  const path = root.read(MANIFEST) === undefined ? loaded[0] : MANIFEST;
+  if (path === undefined) return [];
+  const others = loaded.filter((one) => one !== path).map((one) => root.resolve(one));
+  return [hostAt(root, path, others.length > 0 ? { kind: 'doubled', others } : undefined)];
+}
+
+/** Returns the static pod whose manifest has left its directory, unless the API server uses another etcd. */
+export function readStoppedPod(root: Root): Host[] {
+  const servers = apiServerOf(root)?.servers;
+  const isUsed = (host?: Host): boolean => {
+    const flags = ['listen-client-urls', 'advertise-client-urls'] as const;
+    const ownUrls = host ? flags.flatMap((flag) => settingList(host.settings, flag)) : [];
+    const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
+      list.map(({ address }) => address),
+    );
+    const names = ['localhost', hostname(), ...addresses, ...ownUrls.map(hostOfUrl)];
+    return servers?.some((url) => names.includes(hostOfUrl(url))) ?? true;
+  };
+  const changedMs = (path: string): number => statSync(root.resolve(path)).ctimeMs;
+  const moved = STOP_DIRECTORIES.filter((directory) => directory !== '/root' || process.getuid?.() === 0)
+    .flatMap((directory) =>
+      isThere(root.resolve(MANIFESTS))
+        ? manifestsIn(root, directory, (name) => name.includes('etcd') && name !== OPENSHIFT_MANIFEST)
+        : [],
+    )
+    .sort((a, b) => changedMs(b) - changedMs(a));
+  if (moved.length > 0) return [hostAt(root, moved[0]!, { kind: 'moved' })].filter(isUsed);
+  return servers && isUsed() && isThere(root.resolve(`${PKI}/peer.crt`))
+    ? [hostAt(root, MANIFEST, { kind: 'missing' })]
+    : [];
+}
+
+const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? url;
+
+function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Host {
+  const read = readPodProgram(root.read(path) ?? '', 'etcd', root);
+  const isInvalid = typeof read === 'string';
+  const bareView: FileView = { root, workingDirectory: '/', mounts: [] };
+  const { launch = { args: [], environment: {} }, view = bareView, version, account } = isInvalid ? {} : read;
+  const operator = {
+    caFile: root.resolve(`${PKI}/ca.crt`),
+    certFile: root.resolve(`${PKI}/healthcheck-client.crt`),
+    keyFile: root.resolve(`${PKI}/healthcheck-client.key`),
+  };
+  const host: Host = {
+    kind: 'kubeadm',
+    root,
+    source: root.resolve(path),
+    settings: readLaunch(launch, (file) => localPathIn(view, file)),
+    view,
+    version,
+    account,
+    clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
+    service: undefined,
+    log: { podDirectory: root.resolve('/var/log/pods') },
+    manifestFault: isInvalid && fault?.kind !== 'missing' ? { kind: 'invalid', reason: read } : fault,
+  };
+  return { ...host, service: serviceOf(host) };
+}
+
+function serviceOf(host: Host): Service {
+  const { root, source } = host;
+  const move = (from: string, to: string): string => `mv ${pathArgument(from)} ${pathArgument(to)}`;
+  const isStopped = host.manifestFault?.kind === 'moved';
+  const stoppedPath = isStopped ? source : freePathFor(root, basename(source));
+  // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
+  const database = posix.join(dataDirOf(host), MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME);
+  const wait = isFile(database) ? [`flock ${pathArgument(database)} true`] : [];
+  return {
+    stop: isStopped ? [] : [move(source, stoppedPath), ...wait],
+    start: [move(stoppedPath, isStopped ? root.resolve(MANIFEST) : source)],
+    files: [{ path: source, stoppedPath, form: 'manifest' }],
+  };
+}
+
+/** Returns a path outside the directory of the manifests at which no file exists. */
+export function freePathFor(root: Root, name: string): string {
+  for (let number = 1; ; number++) {
+    const path = root.resolve(`/etc/kubernetes/${name}${number === 1 ? '' : `.${number}`}`);
+    if (!isThere(path)) return path;
+  }
+}
+
+/** Returns how the API server of this host reaches etcd, or undefined if there is none. */
+export function apiServerOf(root: Root): { servers: string[]; clients: ClientFiles[] } | undefined {
+  const program = readPodProgram(root.read(`${MANIFESTS}/kube-apiserver.yaml`) ?? '', 'kube-apiserver', root);
+  if (typeof program === 'string') return undefined;
+  const flag = (name: string): string | undefined =>
+    program.launch.args.findLast((word) => word.startsWith(`--${name}=`))?.slice(name.length + 3);
+  const [caFile, certFile, keyFile] = ['cafile', 'certfile', 'keyfile']
+    .map((name) => flag(`etcd-${name}`))
+    .map((path) => path && localPathIn(program.view, path));
+  return {
+    servers: flag('etcd-servers')?.split(',') ?? [],
+    clients: certFile && keyFile ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
+  };
+}

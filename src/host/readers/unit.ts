@@ -1,0 +1,160 @@
+/** Reads etcd from the files of a systemd unit. Source: systemd.unit(5), systemd.service(5), systemd.exec(5). */
+import { hostname } from 'node:os';
+import { basename, posix } from 'node:path';
+import { isFile } from '../../bytes/disk/directory.ts';
+import { argument } from '../../bytes/text/shell.ts';
+import { type Host, localPathIn, type Service } from '../host.ts';
+import type { Root } from '../root.ts';
+import { readLaunch } from '../settings/launch.ts';
+import { apiServerOf } from './static-pod.ts';
+
+/** In the order of their precedence. */
+const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
+  (at) => `${at}/systemd/system`,
+);
+const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+/gs;
+const ASSIGNMENT = /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\n\\]|\\.)*)/gms;
+
+/** Returns whether a word names the program etcd, as in `/opt/bin/etcd-3.6`. */
+export const isEtcdProgram = (word: string): boolean => /^etcd(?:-v?[\d.]+)?$/.test(basename(word));
+
+/** Returns whether the arguments start a member, and not a proxy. */
+export const startsMember = (args: readonly string[]): boolean =>
+  !['gateway', 'grpc-proxy'].includes(args[0] ?? '');
+
+/** Returns the units that start a member, and whether each is enabled. */
+export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
+  const names = DIRECTORIES.flatMap((directory) => root.list(directory)).filter((name) =>
+    /^etcd[^@]*\.service$/.test(name),
+  );
+  const [own] = DIRECTORIES as [string];
+  const wanted = root
+    .list(own)
+    .filter((name) => name.endsWith('.wants'))
+    .flatMap((name) => root.list(`${own}/${name}`));
+  const hosts = [...new Set(names)]
+    .sort((a, b) => a.length - b.length)
+    .flatMap((name) => {
+      const host = readUnit(root, name);
+      return host ? { ...host, isEnabled: wanted.includes(name) } : [];
+    });
+  // An alias is a link to its unit.
+  const idOf = ({ source }: Host): string => root.read(source) ?? '';
+  return hosts.filter((host, at) => hosts.findIndex((other) => idOf(other) === idOf(host)) === at);
+}
+
+function readUnit(root: Root, name: string): Host | undefined {
+  const paths = filesOf(root, name);
+  const directives = directivesOf(root, name, paths);
+  const last = (key: string): string | undefined => directives.get(key)?.at(-1);
+  const environment = Object.fromEntries(
+    (directives.get('Environment') ?? []).flatMap(wordsOf).map((word) => word.split(/=(.*)/s, 2)),
+  ) as Record<string, string>;
+  const errors: string[] = [];
+  const files: Service['files'] = paths.map((path) => ({ path, stoppedPath: path, form: 'unit' }));
+  for (const listed of directives.get('EnvironmentFile') ?? []) {
+    const path = root.resolve(listed.replace(/^-/, ''));
+    const text = root.read(path);
+    if (text === undefined && !listed.startsWith('-')) errors.push(`the EnvironmentFile ${path} is missing`);
+    if (text !== undefined) files.push({ path, stoppedPath: path, form: 'variables' });
+    for (const [, key, value] of (text ?? '').matchAll(ASSIGNMENT)) environment[key!] = valueOf(value!);
+  }
+  const [program, ...args] = commandOf(last('ExecStart') ?? '', environment);
+  if (program === undefined || !startsMember(args)) return undefined;
+
+  const view = { root, workingDirectory: last('WorkingDirectory')?.replace(/^-/, '') ?? '/', mounts: [] };
+  const settings = readLaunch({ args, environment }, (file) => localPathIn(view, file));
+  const [caFile, certFile, keyFile] = ['CACERT', 'CERT', 'KEY']
+    .map((part) => environment[`ETCDCTL_${part}`])
+    .map((path) => path && localPathIn(view, path));
+  const groups = (directives.get('SupplementaryGroups') ?? []).flatMap(wordsOf);
+  const unit = argument(name.replace(/\.service$/, ''));
+  return {
+    kind: 'systemd',
+    root,
+    source: paths[0]!,
+    settings: { ...settings, errors: [...errors, ...settings.errors] },
+    view,
+    version: { program },
+    account: last('User') === undefined ? undefined : root.account(last('User')!, last('Group'), groups),
+    clients: [
+      ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
+      ...(apiServerOf(root)?.clients ?? []),
+    ],
+    service: { stop: [`systemctl stop ${unit}`], start: [`systemctl start ${unit}`], files },
+    log: { unit: name.replace(/\.service$/, '') },
+  };
+}
+
+/** Returns the unit file and its drop-ins, in the order in which they apply. A masked unit has none. */
+function filesOf(root: Root, name: string): string[] {
+  const first = (file: string, within = ''): string | undefined => {
+    const directory = DIRECTORIES.map((one) => posix.join(one, within)).find((one) =>
+      root.list(one).includes(file),
+    );
+    return directory && root.resolve(`${directory}/${file}`);
+  };
+  const unit = first(name);
+  if (unit === undefined || !isFile(unit)) return [];
+  const dropIns = new Set(DIRECTORIES.flatMap((directory) => root.list(`${directory}/${name}.d`)));
+  const sorted = [...dropIns].filter((file) => file.endsWith('.conf')).sort();
+  return [unit, ...sorted.map((file) => first(file, `${name}.d`)!).filter(isFile)];
+}
+
+/** Returns the values of each directive in the section `Service`. An empty value drops the earlier ones. */
+function directivesOf(root: Root, name: string, paths: readonly string[]): Map<string, string[]> {
+  const stem = name.replace(/\.service$/, '');
+  const host = (root.path === '/' ? undefined : root.read('/etc/hostname')?.trim()) ?? hostname();
+  const specifiers: Record<string, string> = {
+    H: host,
+    l: host.split('.')[0]!,
+    n: name,
+    N: stem,
+    p: stem,
+    S: '/var/lib',
+    E: '/etc',
+    '%': '%',
+  };
+  const directives = new Map<string, string[]>();
+  for (const path of paths) {
+    const text = root
+      .read(path)!
+      .replaceAll(/^\s*[#;].*\n?/gm, '')
+      .replaceAll(/\\\r?\n/g, ' ');
+    const sections = text
+      .split(/^(?=\s*\[)/m)
+      .filter((section) => section.trimStart().startsWith('[Service]'));
+    for (const [, key, value] of sections.join('').matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$/gm)) {
+      const expanded = value!.replaceAll(/%(.)/g, (whole, letter: string) => specifiers[letter] ?? whole);
+      directives.set(key!, expanded === '' ? [] : [...(directives.get(key!) ?? []), expanded]);
+    }
+  }
+  return directives;
+}
+
+const unquote = (word: string): string =>
+  word.replaceAll(
+    /"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/gs,
+    (_, double?: string, single?: string, escaped?: string) =>
+      double?.replaceAll(/\\\n|\\(["\\$`])/g, '$1') ?? single ?? escaped!,
+  );
+
+const wordsOf = (text: string): string[] => (text.match(WORD) ?? []).map(unquote);
+
+/** Quotes count only at the start of a value. */
+const valueOf = (text: string): string =>
+  /^["']/.test(text) ? unquote(text) : text.replaceAll(/\\\n|\\(.)/g, '$1').trim();
+
+/** Returns etcd and its arguments, or nothing if the line starts another program. */
+function commandOf(line: string, environment: Readonly<Record<string, string>>): string[] {
+  const words = wordsOf(line.replace(/^[-@:+!]+/, '')).flatMap((word) => {
+    const name = /^\$(\w+)$/.exec(word)?.[1];
+    if (name !== undefined) return wordsOf(environment[name] ?? '');
+    return word.replaceAll(/\$\{(\w+)\}/g, (_, inner: string) => environment[inner] ?? '');
+  });
+  const isShell = /^(?:ba)?sh$/.test(basename(words[0] ?? '')) && words[1] === '-c';
+  const command = isShell ? wordsOf(words[2] ?? '') : words;
+  // Only a shell can put words before the program. The arguments of others, such as docker, are not those of etcd.
+  const at = command.findIndex((word, index) => (isShell || index === 0) && isEtcdProgram(word));
+  return at < 0 ? [] : command.slice(at);
+}

@@ -1,0 +1,100 @@
+/** The file system of a host, which may be mounted below a directory. Links never lead out of that directory. */
+import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { isDirectory, listNames } from '../bytes/disk/directory.ts';
+import { ioError } from '../bytes/disk/io-error.ts';
+import { ToolError } from '../errors.ts';
+
+/** Linux follows as many links in one path. */
+const LINKS_MAX = 40;
+const MACHINE_ID = '/etc/machine-id';
+
+/** The ids with which a process opens files. */
+export interface Account {
+  uid: number;
+  /** The primary group is first. */
+  gids: number[];
+}
+
+export class Root {
+  /** Absolute path of the directory on this machine. */
+  readonly path: string;
+
+  /** Throws `io.not-a-directory`. */
+  constructor(path = '/') {
+    this.path = resolve(path);
+    if (!isDirectory(this.path)) throw new ToolError('io.not-a-directory', `${path} is not a directory`);
+  }
+
+  /** Whether these are the files of another machine. The processes and addresses here then say nothing about them. */
+  get isForeign(): boolean {
+    const id = this.read(MACHINE_ID)?.trim();
+    return Boolean(id) && id !== readIfThere(MACHINE_ID)?.trim();
+  }
+
+  /** Returns the path on this machine for an absolute path of the host. The result is its own resolution. */
+  resolve(path: string): string {
+    if (this.path === '/') return resolve('/', path);
+    const pending = this.#partsOf(path);
+    const parts: string[] = [];
+    for (let linkCount = 0; pending.length > 0;) {
+      const part = pending.shift()!;
+      const target =
+        part === '..' || linkCount === LINKS_MAX ? undefined : linkAt(join(this.path, ...parts, part));
+      if (part === '..') parts.pop();
+      else if (target === undefined) parts.push(part);
+      else {
+        linkCount++;
+        if (target.startsWith('/')) parts.length = 0;
+        pending.unshift(...this.#partsOf(target));
+      }
+    }
+    return join(this.path, ...parts);
+  }
+
+  #partsOf(path: string): string[] {
+    const inner = `${path}/`.startsWith(`${this.path}/`) ? path.slice(this.path.length) : path;
+    return inner.split('/').filter((part) => part !== '' && part !== '.');
+  }
+
+  /** Returns the text of a file, or undefined if it is missing. Throws other `io.` errors. */
+  read(path: string): string | undefined {
+    return readIfThere(this.resolve(path));
+  }
+
+  /** Returns the names in a directory. A missing one is empty. Throws other `io.` errors. */
+  list(path: string): string[] {
+    const directory = this.resolve(path);
+    return isDirectory(directory) ? listNames(directory) : [];
+  }
+
+  /** Looks up a user, by name or number, in `/etc/passwd`. `group` replaces its primary group. */
+  account(user: string, group?: string, more: readonly string[] = []): Account | undefined {
+    const rowsOf = (path: string): string[][] =>
+      (this.read(path) ?? '').split('\n').map((line) => line.split(':'));
+    const [name, , uid = user, gid = uid] =
+      rowsOf('/etc/passwd').find((row) => [row[0], row[2]].includes(user)) ?? [];
+    const groups = rowsOf('/etc/group');
+    const idOf = (wanted: string): number => Number(groups.find((row) => row[0] === wanted)?.[2] ?? wanted);
+    const joined = groups.filter((row) => name && row[3]?.split(',').includes(name)).map((row) => row[0]!);
+    const gids = [group ?? gid, ...more, ...joined].map(idOf);
+    return [Number(uid), ...gids].every(Number.isInteger) ? { uid: Number(uid), gids } : undefined;
+  }
+}
+
+function linkAt(path: string): string | undefined {
+  try {
+    return lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function readIfThere(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR', 'EISDIR'].includes((error as NodeJS.ErrnoException).code!)) return undefined;
+    throw ioError(error, { operation: 'open', path });
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Determines the settings with which etcd starts. A configuration file replaces all flags and variables; otherwise a
+ * setting is either a flag or a variable (etcd v3.6 server/etcdmain/config.go). No message repeats a value, which can be a secret.
+ */
+import { isInaccessible, ToolError } from '../../errors.ts';
+import { readConfigFile, type Setting } from './config-file.ts';
+import {
+  isServeFlag,
+  OWN_FLAGS,
+  SERVE_FLAG_NAMES,
+  SERVE_FLAGS,
+  type ServeFlag,
+  variableOf,
+} from './flags.ts';
+
+/** The arguments after the program's name, and the environment. */
+export interface Launch {
+  args: readonly string[];
+  environment: Readonly<Record<string, string>>;
+}
+
+export interface EtcdSettings {
+  /** The settings that take effect. */
+  values: ReadonlyMap<ServeFlag, Setting>;
+  /** All flags of the command line. etcd parses them even if a file replaces them. */
+  flags: ReadonlyMap<string, string>;
+  /** Path of the configuration file on this machine, if there is one. */
+  file: string | undefined;
+  /** Keys of that file which no etcd knows. */
+  unknownKeys: readonly string[];
+  /** Reasons why every version of etcd rejects the launch. */
+  errors: readonly string[];
+}
+
+const TRUE_WORDS = ['1', 't', 'T', 'TRUE', 'true', 'True'];
+const FALSE_WORDS = ['0', 'f', 'F', 'FALSE', 'false', 'False'];
+
+/** Returns the value of a boolean in one of Go's spellings, or undefined for another text. */
+export function parseGoBoolean(text: string): boolean | undefined {
+  return TRUE_WORDS.includes(text) || (FALSE_WORDS.includes(text) ? false : undefined);
+}
+
+/** `resolve` maps the path of a configuration file to this machine. Throws `io.` errors if that file is unreadable here. */
+export function readLaunch({ args, environment }: Launch, resolve: (path: string) => string): EtcdSettings {
+  const errors: string[] = [];
+  const flags = parseFlags(args, errors);
+  const named = flags.get('config-file') || environment[variableOf('config-file')];
+  if (named) return withFile(resolve(named), { flags, errors });
+
+  const values = new Map<ServeFlag, Setting>();
+  for (const name of SERVE_FLAG_NAMES.filter((one) => !OWN_FLAGS.includes(one))) {
+    const variable = variableOf(name);
+    const [flag, text] = [flags.get(name), environment[variable]];
+    if (flag !== undefined && text !== undefined) errors.push(`--${name} and ${variable} are both set`);
+    if (flag !== undefined) values.set(name, { text: flag, origin: `--${name}` });
+    else if (text && name !== 'version') values.set(name, { text, origin: variable });
+  }
+  return { values, flags, file: undefined, unknownKeys: [], errors };
+}
+
+function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 'errors'>): EtcdSettings {
+  try {
+    const { settings, unknown } = readConfigFile(file);
+    return { values: settings, flags, file, unknownKeys: unknown, errors };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    const { code } = (error.cause ?? {}) as NodeJS.ErrnoException;
+    if (code === 'EACCES' || isInaccessible(error))
+      throw new ToolError('io.permission', error.message, error);
+    // The rest of the message quotes the file.
+    const reason = error.message.split(/:?\n|, not /)[0]!;
+    return { values: new Map(), flags, file, unknownKeys: [], errors: [...errors, reason] };
+  }
+}
+
+/** Parses like Go's package flag, but continues after an error. */
+function parseFlags(args: readonly string[], errors: string[]): Map<string, string> {
+  const flags = new Map<string, string>();
+  const rest = [...args];
+  let previous = 'the name of the program';
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    const [, name, value] = /^--?([\w.][\w.-]*)(?:=(.*))?$/s.exec(word) ?? [];
+    if (name === undefined) {
+      const isBoolean = parseGoBoolean(word) !== undefined;
+      errors.push(
+        isBoolean
+          ? `${previous} ${word} must be written ${previous}=${word}`
+          : `the argument after ${previous} is not a flag`,
+      );
+      continue;
+    }
+    previous = `--${name}`;
+    const takesValue = isServeFlag(name) ? SERVE_FLAGS[name].kind !== 'boolean' : !rest[0]?.startsWith('-');
+    if (value === undefined && takesValue && rest.length === 0 && isServeFlag(name))
+      errors.push(`${previous} has no value`);
+    flags.set(name, value ?? (takesValue ? (rest.shift() ?? '') : 'true'));
+  }
+  return flags;
+}
+
+/** etcd's defaults for the settings that have no row default, or another one in the bundled server. */
+const DEFAULTS: Partial<Record<ServeFlag, string>> = {
+  name: 'default',
+  'listen-peer-urls': 'http://localhost:2380',
+  'listen-client-urls': 'http://localhost:2379',
+  'initial-advertise-peer-urls': 'http://localhost:2380',
+  'initial-cluster-state': 'new',
+  'initial-cluster-token': 'etcd-cluster',
+};
+
+/** Returns a setting or its default, or else an empty string. */
+export function settingText({ values }: EtcdSettings, name: ServeFlag): string {
+  return values.get(name)?.text || (DEFAULTS[name] ?? '');
+}
+
+export const settingList = (settings: EtcdSettings, name: ServeFlag): string[] =>
+  settingText(settings, name)
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+
+export const isSwitchedOn = (settings: EtcdSettings, name: ServeFlag): boolean =>
+  parseGoBoolean(settingText(settings, name)) === true;
+
+/** Returns the peer URLs of each member in `--initial-cluster`. By default, that is only this member. */
+export function initialMembersOf(settings: EtcdSettings): Map<string, string[]> {
+  const members = new Map<string, string[]>();
+  for (const item of settingList(settings, 'initial-cluster')) {
+    const [name = '', url = ''] = item.split('=');
+    members.set(name, [...(members.get(name) ?? []), url]);
+  }
+  const own = settingList(settings, 'initial-advertise-peer-urls');
+  return members.size > 0 ? members : members.set(settingText(settings, 'name'), own);
+}

@@ -1,0 +1,81 @@
+/** Finds the data and the settings that `upgrade check` is to judge. */
+import { resolve } from 'node:path';
+import { isDirectory } from '../bytes/disk/directory.ts';
+import { identityOf } from '../bytes/disk/open-file-holders.ts';
+import { ToolError, UsageError } from '../errors.ts';
+import type { Version } from '../store/versions.ts';
+import { findHost, type HostOptions, listServices } from './find.ts';
+import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
+import { readProcesses } from './readers/process.ts';
+import { readPodProgram } from './readers/static-pod.ts';
+import { Root } from './root.ts';
+import { readLaunch } from './settings/launch.ts';
+import { type ConfigVerdict, judgeConfigFile, judgeSettings } from './settings/version-check.ts';
+
+interface UpgradeQuestion extends HostOptions {
+  /** A data directory or a file. Defaults to the data directory of the host. */
+  path: string | undefined;
+  /** A configuration file or a static pod. */
+  configFile: string | undefined;
+  to: Version;
+}
+
+export interface UpgradeSubject {
+  path: string;
+  walDir?: string | undefined;
+  /** The file that defines the host's etcd, if its settings were used. */
+  source?: string;
+  /** Absent if the settings are unknown. */
+  config?: ConfigVerdict;
+}
+
+/** Throws `usage` for an unusable file of settings. Without a path, it also throws like `findHost`. */
+export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
+  const { configFile, to } = question;
+  const root = new Root(question.root);
+  const host =
+    question.path === undefined
+      ? findHost(question)
+      : configFile === undefined
+        ? hostUsing(question.path, root)
+        : undefined;
+  if (host?.manifestFault?.kind === 'invalid' || host?.manifestFault?.kind === 'missing')
+    throw new ToolError('host.none', `cannot read the settings in ${host.source}`, {
+      hint: 'etcdkit doctor',
+    });
+  const data = { path: question.path ?? dataDirOf(host!), walDir: host && settingPath(host, 'wal-dir') };
+  if (configFile !== undefined) return { ...data, config: judgeFile(configFile, to, root) };
+  return host
+    ? { ...data, source: host.source, config: judgeSettings(host.settings, to, host.source) }
+    : data;
+}
+
+function judgeFile(file: string, to: Version, root: Root): ConfigVerdict {
+  const text = new Root().read(resolve(file)) ?? '';
+  if (!/\b(?:apiVersion|containers)"?:/.test(text)) return judgeConfigFile(file, to);
+  const program = readPodProgram(text, 'etcd', root);
+  if (typeof program === 'string')
+    throw new UsageError('usage', `cannot read the static pod: ${program}`, { where: { file } });
+  return judgeSettings(
+    readLaunch(program.launch, (path) => localPathIn(program.view, path)),
+    to,
+    file,
+  );
+}
+
+/** Returns the etcd whose data directory is `path`, if the settings of one are readable. */
+function hostUsing(path: string, root: Root): Host | undefined {
+  try {
+    const uses = (host: Host): boolean =>
+      [dataDirOf(host), `${dataDirOf(host)}/member`].some((one) => isSameDirectory(one, path));
+    return listServices(root).find(uses) ?? readProcesses(root).find(uses);
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
+}
+
+function isSameDirectory(a: string, b: string): boolean {
+  const [first, second] = [a, b].map((path) => (isDirectory(path) ? identityOf(path) : undefined));
+  return first !== undefined && first.dev === second?.dev && first.ino === second.ino;
+}

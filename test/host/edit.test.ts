@@ -1,0 +1,70 @@
+/** Runs the commands, and reads the settings again. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import { editCommands, type SettingChanges } from '../../src/host/edit.ts';
+import { findHost } from '../../src/host/find.ts';
+import { hostTree, podManifest } from '../support/host-trees.ts';
+
+const OLD = 'a=https://[::1]:2380';
+const NEW = `${OLD},b=https://10.0.0.2:2380`;
+const CHANGES: SettingChanges = new Map([
+  ['initial-cluster', NEW],
+  ['initial-cluster-state', 'existing'],
+  ['force-new-cluster', undefined],
+]);
+const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
+const FLAGS = ['--name=a', `--initial-cluster=${OLD}`, '--initial-cluster-token=t', '--force-new-cluster'];
+const unit = (lines: string): Record<string, string> => ({
+  'etc/systemd/system/etcd.service': `[Service]\n${lines}\n[Install]\n`,
+});
+
+const TREES: Record<string, Record<string, string>> = {
+  'a manifest': { [MANIFEST]: podManifest({ args: FLAGS }) },
+  'a manifest with quotes': { [MANIFEST]: podManifest({ args: FLAGS.map((flag) => `"${flag}"`) }) },
+  'flags in a unit': unit(
+    `ExecStart=/bin/etcd \\\n  ${FLAGS.map((flag) => flag.replace('=', ' ')).join(' \\\n  ')}`,
+  ),
+  'variables in a unit': unit(
+    `Environment=ETCD_NAME=a ETCD_INITIAL_CLUSTER=${OLD} ETCD_INITIAL_CLUSTER_TOKEN=t ETCD_FORCE_NEW_CLUSTER=1\nExecStart=/bin/etcd`,
+  ),
+  'flags in an environment file': {
+    ...unit('EnvironmentFile=/e\nExecStart=/bin/etcd $ARGS'),
+    e: `ARGS="${FLAGS.join(' ')}"`,
+  },
+  'a configuration file': {
+    ...unit('ExecStart=/bin/etcd --config-file=/c'),
+    c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t\nforce-new-cluster: true`,
+  },
+};
+
+for (const [title, files] of Object.entries(TREES))
+  test(
+    `changes, adds and removes settings in ${title}`,
+    { skip: process.platform !== 'linux' && 'needs Linux' },
+    (t) => {
+      const root = hostTree(t, files);
+      const host = findHost({ root });
+      const { stop, start } = host.service!;
+      execFileSync('bash', [
+        '-ec',
+        ['systemctl() { :; }', ...stop, ...editCommands(host, CHANGES)!, ...start].join('\n'),
+      ]);
+      const { values, errors } = findHost({ root }).settings;
+      assert.deepEqual(errors, []);
+      assert.deepEqual(Object.fromEntries([...values].map(([name, { text }]) => [name, text])), {
+        name: 'a',
+        'initial-cluster': NEW,
+        'initial-cluster-token': 't',
+        'initial-cluster-state': 'existing',
+      });
+    },
+  );
+
+test('has no commands for a value that the file does not hold literally', (t) => {
+  const root = hostTree(
+    t,
+    unit(`Environment=MEMBERS=${OLD}\nExecStart=/bin/etcd --initial-cluster=\${MEMBERS}`),
+  );
+  assert.equal(editCommands(findHost({ root }), CHANGES), undefined);
+});

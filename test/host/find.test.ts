@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { findHost } from '../../src/host/find.ts';
+import { dataDirOf, type Host } from '../../src/host/host.ts';
+import { settingText } from '../../src/host/settings/launch.ts';
+import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
+
+const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
+const UNIT = 'lib/systemd/system/etcd.service';
+const ENABLED = { [UNIT]: UNIT_TEXT, 'etc/systemd/system/multi-user.target.wants/etcd.service': '' };
+const POD = podManifest({ args: ['--name=cp1', '--data-dir=/var/lib/etcd/sub'], dataPath: '/mnt/restored' });
+
+const apiServer = (url: string): Record<string, string> => ({
+  'etc/kubernetes/manifests/kube-apiserver.yaml': podManifest({ args: [`--etcd-servers=${url}`] }).replace(
+    '- etcd\n',
+    '- kube-apiserver\n',
+  ),
+});
+const hostIn = (t: TestContext, files: Record<string, string>): Host =>
+  findHost({ root: hostTree(t, files) });
+const summaryOf = (host: Host): string[] => [
+  host.kind,
+  settingText(host.settings, 'name'),
+  dataDirOf(host).slice(host.root.path.length),
+];
+
+const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expected: string[]]> = [
+  ['a static pod, through its volume', { [MANIFEST]: POD }, ['kubeadm', 'cp1', '/mnt/restored/sub']],
+  [
+    'a static pod beside an unused unit',
+    { [MANIFEST]: POD, [UNIT]: UNIT_TEXT },
+    ['kubeadm', 'cp1', '/mnt/restored/sub'],
+  ],
+  [
+    'a stopped static pod',
+    { 'etc/kubernetes/etcd.yaml': POD, ...apiServer('https://127.0.0.1:2379') },
+    ['kubeadm', 'cp1', '/mnt/restored/sub'],
+  ],
+  [
+    'the unit of Debian',
+    { [UNIT]: UNIT_TEXT, 'etc/hostname': 'db1\n' },
+    ['systemd', 'db1', '/var/lib/etcd/default'],
+  ],
+  [
+    'an environment file that overrides the unit',
+    {
+      [UNIT]: UNIT_TEXT,
+      'etc/default/etcd': '# ETCD_NAME=no\nETCD_NAME="a b"\nETCD_DATA_DIR=/srv/\\\netcd \n',
+    },
+    ['systemd', 'a b', '/srv/etcd'],
+  ],
+  [
+    'a drop-in with flags',
+    {
+      [UNIT]: UNIT_TEXT,
+      'etc/systemd/system/etcd.service.d/a.conf':
+        '[Service]\nEnvironment=\nWorkingDirectory=/srv\nExecStart=\nExecStart=/opt/etcd \\\n  --name x\n',
+    },
+    ['systemd', 'x', '/srv/x.etcd'],
+  ],
+  [
+    'a configuration file that replaces flags and variables',
+    {
+      [UNIT]: UNIT_TEXT,
+      'etc/default/etcd': 'DAEMON_ARGS=--config-file /etc/etcd.yml --name=flag',
+      'etc/etcd.yml': 'name: file\n',
+    },
+    ['systemd', 'file', '/file.etcd'],
+  ],
+  ...['k3s', 'rke2'].map((kind): (typeof FOUND)[number] => [
+    kind,
+    {
+      [`var/lib/rancher/${kind}/server/db/etcd/config`]: `name: n-0a1b2c3d\ndata-dir: /var/lib/rancher/${kind}/server/db/etcd\n`,
+    },
+    [kind, 'n-0a1b2c3d', `/var/lib/rancher/${kind}/server/db/etcd`],
+  ]),
+  [
+    'a process',
+    {
+      'proc/7/cmdline': '/bin/etcd\0--name\0p\0',
+      'proc/7/environ': 'ETCD_DATA_DIR=/d\0',
+      'proc/8/cmdline': 'man\0etcd\0',
+    },
+    ['process', 'p', '/d'],
+  ],
+];
+
+for (const [title, files, expected] of FOUND)
+  test(`finds ${title}`, (t) => assert.deepEqual(summaryOf(hostIn(t, files)), expected));
+
+test('lists several installations, and selects one', (t) => {
+  const root = hostTree(t, { [MANIFEST]: POD, ...ENABLED });
+  assert.throws(() => findHost({ root }), { code: 'host.several', hint: /etcd\.yaml[^]*etcd\.service/ });
+  assert.equal(findHost({ root, installation: 'systemd' }).kind, 'systemd');
+  assert.equal(findHost({ root, installation: join(root, MANIFEST) }).kind, 'kubeadm');
+});
+
+for (const [files, expected] of [
+  [{ 'var/lib/k0s/x': '' }, { hint: /k0s restore/ }],
+  [{ 'etc/kubernetes/manifests/etcd-pod.yaml': POD }, { hint: /cluster-restore/ }],
+  [{ 'system/secrets/etcd/x': '' }, { hint: /talosctl/ }],
+  [{ 'opt/bitnami/etcd/x': '' }, { hint: /ETCD_START_FROM_SNAPSHOT/ }],
+  [{ 'var/lib/rancher/k3s/server/db/state.db': '' }, { message: /SQLite/ }],
+  [{ 'etc/kubernetes/etcd.yaml': POD, ...apiServer('https://db1:2379') }, { message: /uses db1:2379/ }],
+  [
+    { 'lib/systemd/system/etcd-backup.service': '[Service]\nExecStart=/bin/tar cf /b /var/lib/etcd\n' },
+    { message: /no static pod/ },
+  ],
+] as const)
+  test(`reads no etcd from ${Object.keys(files)[0]}`, (t) =>
+    assert.throws(() => hostIn(t, files), { code: 'host.none', ...expected }));

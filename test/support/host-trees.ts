@@ -1,0 +1,77 @@
+/** The files of installations of etcd, for a directory that stands for a host. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { scratch } from './scratch.ts';
+
+/** Returns a new root with these files. */
+export function hostTree(t: TestContext, files: Readonly<Record<string, string | Uint8Array>>): string {
+  const root = scratch(t);
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), content);
+  }
+  return root;
+}
+
+interface PodOptions {
+  args: readonly string[];
+  image?: string;
+  /** The directory of the host that the pod sees as /var/lib/etcd. */
+  dataPath?: string;
+  uid?: number;
+}
+
+/** Returns a manifest in the form that kubeadm 1.34 writes, without its probes. */
+export function podManifest({
+  args,
+  image = 'etcd:3.6.5-0',
+  dataPath = '/var/lib/etcd',
+  uid = 0,
+}: PodOptions): string {
+  return `apiVersion: v1
+kind: Pod
+metadata:
+  name: etcd
+  namespace: kube-system
+spec:
+  containers:
+  - command:
+    - etcd
+${args.map((word) => `    - ${word}\n`).join('')}    image: ${image}
+    name: etcd
+    volumeMounts:
+    - mountPath: /var/lib/etcd
+      name: etcd-data
+    - mountPath: /etc/kubernetes/pki/etcd
+      name: etcd-certs
+  hostNetwork: true
+  securityContext:
+    runAsUser: ${uid}
+    runAsGroup: ${uid}
+  volumes:
+  - hostPath:
+      path: /etc/kubernetes/pki/etcd
+    name: etcd-certs
+  - hostPath:
+      path: ${dataPath}
+    name: etcd-data
+`;
+}
+
+/** The unit of Debian 12, without the lines that do not concern the settings. */
+export const UNIT_TEXT = `[Unit]
+Description=etcd
+
+[Service]
+Environment=DAEMON_ARGS=
+Environment=ETCD_NAME=%H
+Environment=ETCD_DATA_DIR=/var/lib/etcd/default
+EnvironmentFile=-/etc/default/%p
+User=etcd
+#ExecStart=/bin/sh -c "GOMAXPROCS=$(nproc) /usr/bin/etcd $DAEMON_ARGS"
+ExecStart=/usr/bin/etcd $DAEMON_ARGS
+
+[Install]
+WantedBy=multi-user.target
+`;
