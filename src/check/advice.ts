@@ -34,6 +34,8 @@ export interface Advice {
 const PLAIN_STEPS = {
   start: 'a server can start from it',
   'do-not-start': 'do not start a server on it',
+  'other-cluster': 'do not use it for the cluster that it was compared with',
+  'replace-member': 'do not start it; etcdkit doctor on its host prints the steps that replace this member',
   'check-directory': 'the WAL is intact; pass the data directory to check whether a server can start',
   'compare-members': 'etcd found that its members differ; etcdkit compare shows which one is wrong',
   'not-checked': 'its health is unknown: see the findings above',

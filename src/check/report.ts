@@ -14,9 +14,10 @@ export type Layer = (typeof LAYERS)[number];
 
 /**
  * `DAMAGED` means that data of etcd contradicts its format or itself. `UNCHECKED` means that the input cannot be read
- * here, and `CHANGED WHILE READ` that it has a concurrent writer. In both cases its health is unknown.
+ * here, and `CHANGED WHILE READ` that it has a concurrent writer. In both cases its health is unknown. `FOREIGN` is
+ * an undamaged input that does not belong to the cluster that it was compared with.
  */
-export type Verdict = 'GOOD' | 'GOOD with notes' | 'DAMAGED' | 'UNCHECKED' | 'CHANGED WHILE READ';
+export type Verdict = 'GOOD' | 'GOOD with notes' | 'DAMAGED' | 'UNCHECKED' | 'CHANGED WHILE READ' | 'FOREIGN';
 
 export interface LayerReport {
   layer: Layer;

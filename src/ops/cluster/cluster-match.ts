@@ -1,7 +1,7 @@
 /**
  * Decides whether a backup comes from a running cluster. A backup holds no cluster id, and a cluster that is created
  * again with the same URLs gets the same member ids. So a sample of keys is compared first: a live key that has not
- * changed since the backup must be equal to the key in the backup.
+ * changed since the backup must be equal to the key in the backup. A data directory also has the ids in its WAL.
  */
 import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
@@ -9,9 +9,12 @@ import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
 import { inParts, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
+import { formatId } from '../../format/ids.ts';
+import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import { readOpenedState, type State } from '../../state/state.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -27,7 +30,52 @@ export function verifyAgainstCluster(
   { server, ...options }: Omit<VerifySnapshotOptions, 'compare'> & { server: EndpointOptions },
   context: Context,
 ): Promise<VerifyReport> {
-  return verifySnapshot(path, { ...options, compare: (input) => compareWithCluster(input, server) }, context);
+  const compare: VerifySnapshotOptions['compare'] = async (input, { isSound }) =>
+    (await findMemberMismatch(input, server)) ?? (isSound ? compareWithCluster(input, server) : undefined);
+  return verifySnapshot(path, { ...options, compare }, context);
+}
+
+/** Compares the ids in the WAL of a member with the cluster. Returns undefined if they agree, or if there are none. */
+async function findMemberMismatch(
+  input: OpenedInput,
+  server: EndpointOptions,
+): Promise<ClusterMatch | undefined> {
+  const { memberDir, walDir } = input.isDirectory ? input.walFiles : {};
+  if (memberDir === undefined || walDir === undefined) return undefined;
+  const data = readMemberSummary({ memberDir, walDir });
+  return await withClient(server, input.context.signal, async (client) => {
+    const { header, members } = await client.call('MemberList', { linearizable: true });
+    const reason = mismatchOf(data, header?.clusterId, members);
+    if (reason === undefined) return undefined;
+    const { revision } = await readKeys(client, [Uint8Array.of(0)]);
+    return {
+      endpoint: client.endpoints.join(','),
+      isSame: false,
+      reason,
+      revision,
+      revisionsBehind: revision - (data.revision ?? 0),
+    };
+  });
+}
+
+function mismatchOf(
+  data: MemberSummary,
+  clusterId: bigint | undefined,
+  members: readonly MemberMessage[],
+): string | undefined {
+  if (data.wal === 'absent')
+    return (data.schema?.consistentIndex ?? 0) > 0
+      ? undefined
+      : 'it has neither a WAL nor keys, so it has lost its data or has never joined';
+  if (data.clusterId === undefined || data.memberId === undefined) return undefined;
+  if (data.clusterId !== clusterId)
+    return `its WAL is of cluster ${formatId(data.clusterId)}, not of ${formatId(clusterId ?? 0n)}`;
+  const own = members.find(({ id }) => id === data.memberId);
+  if (!own) return `member ${formatId(data.memberId)} was removed from that cluster`;
+  const isWiped = data.wal === 'unused' && own.clientUrls.length > 0;
+  return isWiped
+    ? `it has lost its data: its WAL has no entry from a leader, but ${own.name} has run before`
+    : undefined;
 }
 
 function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promise<ClusterMatch> {

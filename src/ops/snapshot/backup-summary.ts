@@ -87,7 +87,8 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
 function stateOf(report: VerifyReport, exists: boolean): BackupState {
   const outcome = worstOutcome([report]);
   if (outcome === 'damage') return 'damaged';
-  if (outcome === 'good') return report.cluster?.isSame === false ? 'foreign' : 'good';
+  if (report.verdict === 'FOREIGN') return 'foreign';
+  if (outcome === 'good') return 'good';
   return !exists && report.findings[0]?.code === 'io.not-found' ? 'missing' : 'unchecked';
 }
 

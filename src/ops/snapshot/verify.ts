@@ -36,8 +36,8 @@ export interface VerifySnapshotOptions
     > {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
-  /** Compares an undamaged input with a cluster. Errors of the server are thrown. */
-  compare?: (input: OpenedInput) => Promise<ClusterMatch>;
+  /** Compares an input with a cluster. Returns undefined if damage prevents that. Errors of the server are thrown. */
+  compare?: (input: OpenedInput, state: { isSound: boolean }) => Promise<ClusterMatch | undefined>;
   /** Receives each finding before the report is returned. */
   onFinding?: (path: string, finding: Finding & { layer: Layer }) => void;
 }
@@ -66,8 +66,11 @@ export async function verifySnapshot(
       ...(await input.withDisplayPaths(withRecoveryPlan(checked, input, options.walDir))),
       path,
     };
-    if (!options.compare || worstOutcome([report]) !== 'good') return report;
-    return { ...report, cluster: await input.withDisplayPaths(options.compare(input)) };
+    const isSound = worstOutcome([report]) === 'good';
+    const cluster = await input.withDisplayPaths(options.compare?.(input, { isSound }));
+    if (cluster?.isSame !== false) return { ...report, ...(cluster && { cluster }) };
+    const next = { step: { kind: input.isFile ? 'other-cluster' : 'replace-member' } } as const;
+    return { ...report, cluster, next, verdict: isSound ? 'FOREIGN' : report.verdict };
   } catch (error) {
     if (error instanceof ToolError && error.code === 'rpc.status') throw error;
     const report = unreadableReport(path, error, onFinding);

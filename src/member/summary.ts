@@ -1,0 +1,105 @@
+/** Reads the identity of a member quickly: the small buckets of its database, and the start of its last WAL segment. */
+import { join } from 'node:path';
+import { isDirectory, isThere } from '../bytes/disk/directory.ts';
+import { ToolError } from '../errors.ts';
+import { SNAP_DIRECTORY } from '../format/datadir.ts';
+import { decodeMemberChange, type Member } from '../format/proto/member-json.ts';
+import { confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
+import { listSegments, WalReader } from '../format/wal/reader.ts';
+import { openDatabase } from '../store/database.ts';
+import { newestRevision } from '../store/mvcc/newest-revision.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { memberDatabaseOf } from './paths.ts';
+import { schemaOfBolt } from './schema-reader.ts';
+import { readUsableSnaps } from './snap-reader.ts';
+import { RESTORE_TERM } from './start.ts';
+
+export interface MemberSummary {
+  /**
+   * `unused` is a WAL that a bootstrap or a restore has written, and to which no leader has added anything. `unknown`
+   * is one that is damaged or may not be read.
+   */
+  wal: 'absent' | 'unused' | 'used' | 'unknown';
+  memberId?: bigint;
+  clusterId?: bigint;
+  /** Absent if the database is missing or unreadable, as are the other facts of the database. */
+  schema?: SchemaState;
+  revision?: number;
+  sizeBytes?: number;
+  /** The reason why this process may not read a file. */
+  accessError?: string;
+}
+
+/** Never throws for bad data. The member may be running. */
+export function readMemberSummary({
+  memberDir,
+  walDir,
+}: {
+  memberDir: string;
+  walDir: string;
+}): MemberSummary {
+  const summary: MemberSummary = { wal: 'unknown' };
+  for (const read of [() => readWalPart(walDir), () => readDatabasePart(memberDatabaseOf(memberDir))]) {
+    try {
+      Object.assign(summary, read());
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      if (error.code === 'io.permission') summary.accessError = error.message;
+    }
+  }
+  return summary;
+}
+
+/**
+ * Returns every peer URL in the raft snapshots and in the WAL, also those of former members. It reads the whole WAL, and
+ * is meant for a member whose database is lost.
+ */
+export function listPastPeerUrls({ memberDir, walDir }: { memberDir: string; walDir: string }): string[] {
+  const urls = new Set<string>();
+  const add = ({ peerUrls }: Member): void => peerUrls.forEach((url) => urls.add(url));
+  unlessDamaged(() => {
+    for (const { store } of readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} }).snaps)
+      store?.members.forEach(add);
+  });
+  unlessDamaged(() => {
+    for (const event of new WalReader(listSegments(walDir).segments, { findings() {} }).events())
+      if (event.kind === 'entry' && event.type === ENTRY_TYPE.confChange)
+        unlessDamaged(() =>
+          add(decodeMemberChange(confChange.decode(event.data).context ?? new Uint8Array())),
+        );
+  });
+  return [...urls];
+}
+
+function unlessDamaged(read: () => void): void {
+  try {
+    read();
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+  }
+}
+
+function readWalPart(walDir: string): Pick<MemberSummary, 'wal' | 'memberId' | 'clusterId'> {
+  const { segments } = isThere(walDir) && isDirectory(walDir) ? listSegments(walDir) : { segments: [] };
+  if (segments.length === 0) return { wal: 'absent' };
+  let isDamaged = false;
+  let isUsed = segments.at(-1)!.sequence > 0;
+  const reader = new WalReader(segments.slice(-1), {
+    findings: ({ severity }) => void (isDamaged ||= severity !== 'note'),
+  });
+  for (const event of reader.events()) {
+    const term = event.kind === 'entry' ? event.term : event.kind === 'snapshot' ? event.snapshot.term : 0;
+    isUsed ||= term > RESTORE_TERM;
+    if (isUsed && reader.metadata) break;
+  }
+  if (!reader.metadata) return { wal: 'unknown' };
+  const { nodeId: memberId, clusterId } = reader.metadata;
+  return { wal: isUsed ? 'used' : isDamaged ? 'unknown' : 'unused', memberId, clusterId };
+}
+
+function readDatabasePart(path: string): Partial<MemberSummary> {
+  if (!isThere(path)) return {};
+  using database = openDatabase(path, () => {});
+  const schema = schemaOfBolt(database.bolt, () => {});
+  return { schema, sizeBytes: database.source.size, revision: newestRevision(database.bolt) };
+}
