@@ -4,6 +4,8 @@ export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export { type Advice, adviceText } from './check/advice.ts';
 export type { Facts, Layer, VerifyReport, Verdict } from './check/report.ts';
 export { plainContext, type Context, type Log } from './input/context.ts';
+export type { Cause, CauseId } from './host/doctor/diagnosis.ts';
+export { diagnoseHost, type DoctorOptions, type DoctorReport } from './ops/doctor.ts';
 export { snapshotStatus, type StatusReport } from './ops/snapshot/status.ts';
 export { verifySnapshot, type VerifySnapshotOptions } from './ops/snapshot/verify.ts';
 export { hashKV, type HashKVOptions, type HashKVReport } from './ops/inspect/hashkv.ts';

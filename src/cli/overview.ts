@@ -3,7 +3,8 @@
 /** At most 30 lines of 100 columns. A test checks that it names every command word, and that the examples are valid. */
 export const OVERVIEW = `etcdkit <command> [flags]
 
-Recover      restore           Restore a backup to the data directories of a new cluster
+Recover      doctor            Explain why etcd is down on this host, and what to type next
+             restore           Restore a backup to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
              backup, save      Store and prune dated backups, or save one (also: snapshot save)
              edit, defrag      Compact, delete keys, clear alarms, reset access, or free space
@@ -21,12 +22,11 @@ Serve        serve             Serve etcd's v3 API from a data directory or a re
              ctl               Use a running cluster as with etcdctl: put, get, watch, member, ...
 
 Examples:
+  etcdkit doctor                                              # why is etcd down?
   etcdkit verify backup.db                                    # is the backup good?
   etcdkit restore backup.db --all-members out                 # restore every member
-  etcdkit restore backup.db --data-dir new.etcd               # or one member on localhost
   etcdkit recover /var/lib/etcd -o rescued.db                 # if there is no good backup
   etcdkit k8s get backup.db pods -A                           # list the pods in a backup
-  etcdkit serve backup.db                                     # read a backup with etcdctl
 
 Run etcdkit <command> --help for flags and more examples. Other commands: version, completion.
 `;

@@ -61,6 +61,12 @@ export const CONNECTION_FLAGS = {
   'dial-timeout': { kind: 'duration', default: '5s', text: 'Wait this long for a connection' },
 } as const satisfies Flags;
 
+/** Flags that select the etcd of a host. */
+export const HOST_FLAGS = {
+  root: { kind: 'text', text: "Read the host's files below this directory (env ETCDKIT_ROOT)" },
+  installation: { kind: 'text', text: 'Select one of several etcds of the host, by kind or path' },
+} as const satisfies Flags;
+
 /** Flag definitions that several commands reuse. Each command picks the ones that it accepts. */
 export const SHARED_FLAGS = {
   rev: { kind: 'integer', min: 0, default: '0', text: 'Read at this revision; 0 is the latest' },
@@ -84,6 +90,7 @@ export const SHARED_FLAGS = {
     words: ['file', 'pages', 'content', 'schema', 'log'],
     text: 'Check only these layers, separated by commas (default: all)',
   },
+  host: { kind: 'boolean', text: "Take the endpoint and the TLS files from this host's etcd" },
   json: { kind: 'boolean', text: 'Print JSON, like --write-out json' },
   'wal-dir': { kind: 'text', text: 'Use this WAL directory instead of the one in the data directory' },
   'data-dir': { kind: 'text', text: 'Use this data directory (the one that contains member/)' },

@@ -1,0 +1,124 @@
+/** Formats the report of `doctor`: the verdict, each cause with its proof and commands, and what was not checked. */
+import { escapeControls } from '../../bytes/text/go-text.ts';
+import { plural } from '../../bytes/text/humanize.ts';
+import type { ToolError } from '../../errors.ts';
+import type { Cause } from '../../host/doctor/diagnosis.ts';
+import type { RemedyStep } from '../../host/doctor/remedies.ts';
+import type { DoctorReport } from '../../ops/doctor.ts';
+import type { ReportEntry, ReportValue } from '../print/report.ts';
+
+const WIDTH = 100;
+const LABEL_WIDTH = 14;
+
+/** Breaks a text at spaces. The lines after the first are indented as far as `start` reaches. */
+function wrapped(start: string, text: string): string {
+  const lines = [''];
+  for (const word of escapeControls(text).split(' ')) {
+    const last = lines.at(-1)!;
+    if (last !== '' && start.length + last.length + word.length >= WIDTH) lines.push(word);
+    else lines[lines.length - 1] = last === '' ? word : `${last} ${word}`;
+  }
+  return `${start}${lines.join(`\n${' '.repeat(start.length)}`)}\n`;
+}
+
+const labelled = (label: string, lines: readonly string[]): string =>
+  lines.map((line, at) => wrapped(`  ${at === 0 ? label : ''}`.padEnd(LABEL_WIDTH), line)).join('');
+
+function stepsText(steps: readonly RemedyStep[]): string {
+  const texts = steps.map(({ text, commands }, at) => {
+    const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', commands.length > 0 ? `${text}:` : text);
+    return heading + commands.map((command) => `     ${command}\n`).join('');
+  });
+  const commandCount = steps.flatMap(({ commands }) => commands).length;
+  return `${commandCount > 2 ? 'Run these in order, and stop if a command fails.\n' : ''}${texts.join('')}`;
+}
+
+function causeText({ proof, steps, avoid }: Cause): string {
+  return labelled('proof', proof) + stepsText(steps) + (avoid ? wrapped('', avoid) : '');
+}
+
+function headlineOf({ verdict, causes, warnings, isRunning }: DoctorReport): string {
+  if (verdict === 'CAUSE FOUND') return `${verdict}: ${causes[0]!.summary}`;
+  if (verdict === 'HEALTHY')
+    return `${verdict}${warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : ''}: etcd serves reads through its quorum`;
+  if (isRunning === undefined) return `${verdict}: the files show no cause`;
+  return `${verdict}: etcd ${isRunning ? 'runs but does not serve' : 'is not running'}, and no check shows why`;
+}
+
+function hostLines({ host, memberCount, isRunning, clusterId }: DoctorReport): string {
+  const state = isRunning === undefined ? [] : [isRunning ? 'running' : 'not running'];
+  const member = [
+    `${host.name}${memberCount > 0 ? ` of ${memberCount}` : ''}`,
+    ...(host.version ? [`etcd ${host.version}`] : []),
+    ...(clusterId ? [`cluster ${clusterId}`] : []),
+    ...state,
+  ];
+  return labelled('host', [`${host.kind}, ${host.source}`]) + labelled('member', [member.join(', ')]);
+}
+
+export function doctorText(report: DoctorReport): string {
+  const { causes, warnings, notChecked, undecided } = report;
+  // Without a manifest, the name and the state are unknown.
+  const hasSettings = causes[0]?.id !== 'manifest-invalid';
+  let text = wrapped('', headlineOf(report)) + (hasSettings ? hostLines(report) : '');
+  if (undecided) {
+    text +=
+      labelled('known', undecided.facts) +
+      labelled('last error', [undecided.lastError ?? 'none in the log, or there is no log']);
+    text += stepsText(undecided.steps);
+  }
+  for (const [at, cause] of causes.entries())
+    text += (at === 0 ? '' : `\n${wrapped('ALSO: ', cause.summary)}`) + causeText(cause);
+  for (const warning of warnings) text += `\n${wrapped('WARNING: ', warning.summary)}${causeText(warning)}`;
+  const reasons = [...new Set(notChecked.map(({ reason }) => reason))];
+  const lines = reasons.map(
+    (reason) =>
+      `${notChecked
+        .filter((one) => one.reason === reason)
+        .map(({ id }) => id)
+        .join(', ')}: ${reason}`,
+  );
+  return text + (lines.length > 0 ? `\n${labelled('not checked', lines)}` : '');
+}
+
+const causeJson = ({ id, summary, proof, steps, avoid }: Cause): ReportValue => ({
+  id,
+  summary,
+  proof,
+  steps: steps.map((one) => ({ ...one })),
+  avoid: avoid ?? null,
+});
+
+export function doctorEntry(report: DoctorReport): ReportEntry {
+  const { verdict, causes, warnings, notChecked, host, undecided } = report;
+  const idsOf = (list: ReadonlyArray<{ id: string }>): string => list.map(({ id }) => id).join(', ');
+  return [
+    { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
+    { json: 'causes', value: causes.map(causeJson) },
+    { json: 'warnings', value: warnings.map(causeJson) },
+    { json: 'notChecked', value: notChecked.map((one) => ({ ...one })) },
+    { field: 'Causes', column: 'causes', value: idsOf(causes) },
+    { field: 'Warnings', column: 'warnings', value: idsOf(warnings) },
+    { field: 'Not checked', column: 'not checked', value: idsOf(notChecked) },
+    { json: 'host', value: { ...host, version: host.version ?? null } },
+    { json: 'running', field: 'Running', value: report.isRunning ?? null },
+    { json: 'memberId', field: 'Member', value: report.memberId ?? null },
+    { json: 'clusterId', field: 'Cluster', value: report.clusterId ?? null },
+    { json: 'lastError', field: 'Last error', value: undecided?.lastError ?? null },
+    { json: 'nextSteps', value: undecided?.steps.map((one) => ({ ...one })) ?? [] },
+  ];
+}
+
+/** Returns the report for a host whose etcd was not found or cannot be read. */
+export function noHostEntry({ code, message }: ToolError): ReportEntry {
+  return [
+    {
+      json: 'verdict',
+      field: 'Verdict',
+      column: 'verdict',
+      value: code === 'host.none' ? 'NO ETCD' : 'UNDECIDED',
+    },
+    ...['causes', 'warnings', 'notChecked'].map((json) => ({ json, value: [] })),
+    { json: 'error', value: { code, message } },
+  ];
+}

@@ -1,0 +1,43 @@
+/** Reads the flags that select the etcd of a host, and takes connection settings from it. */
+import { escapeControls } from '../bytes/text/go-text.ts';
+import { UsageError } from '../errors.ts';
+import type { hostConnectionOf } from '../host/certificates.ts';
+import type { HostOptions } from '../host/find.ts';
+import { flagText, type FlagValues } from './flags.ts';
+import { writeError } from './output.ts';
+import type { HOST_FLAGS } from './shared-flags.ts';
+
+export interface HostCall {
+  flags: FlagValues<typeof HOST_FLAGS>;
+  environment: Readonly<Record<string, string | undefined>>;
+}
+
+export function hostOptionsOf({ flags, environment }: HostCall): HostOptions {
+  return { root: flags.root ?? (environment['ETCDKIT_ROOT'] || undefined), installation: flags.installation };
+}
+
+/** Rejects the flags that select a host, for a command that writes to its etcd only with `--host`. */
+export function assertHostFlag(flags: HostCall['flags'] & { host: boolean }): void {
+  const name = (['root', 'installation'] as const).find((one) => flags[one] !== undefined);
+  if (name && !flags.host) throw new UsageError('usage', `${flagText(name)} needs ${flagText('host')}`);
+}
+
+type HostConnection = ReturnType<typeof hostConnectionOf>;
+
+/**
+ * Returns the endpoint and the TLS files of the host's etcd. With `isAnnounced`, it names them on stderr. Throws
+ * `host.none`, `host.several` and `io.` errors.
+ */
+export async function readHostConnection(
+  call: HostCall,
+  { isAnnounced = false } = {},
+): Promise<HostConnection> {
+  const { findHost } = await import('../host/find.ts');
+  const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
+  const host = findHost(hostOptionsOf(call));
+  const connection = connectionOf(host);
+  const { endpoint, certFile } = connection;
+  const login = certFile === undefined ? '' : ` with ${certFile}`;
+  if (isAnnounced) writeError(`${escapeControls(`using ${endpoint}${login}, from ${host.source}`)}\n`);
+  return connection;
+}

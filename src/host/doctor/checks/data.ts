@@ -1,0 +1,264 @@
+/** Checks of the data: damage, differences between the members, and the quota. */
+import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { countsAsDamage } from '../../../check/outcome.ts';
+import { affectedBy } from '../../../errors.ts';
+import { formatId } from '../../../format/ids.ts';
+import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
+import { DEFAULT_QUOTA } from '../../../member/start.ts';
+import { formatMinor } from '../../../store/versions.ts';
+import { dataDirOf } from '../../host.ts';
+import { settingText } from '../../settings/launch.ts';
+import {
+  clustersOf,
+  endpointsOfOthers,
+  membersOf,
+  nameOfMember,
+  obstacleToReplacing,
+  ownClusterOf,
+  ownIdOf,
+  quorumOf,
+} from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import {
+  ctlCommand,
+  doctorCommand,
+  loginSteps,
+  recoverSteps,
+  type RemedyStep,
+  replaceSteps,
+  settingsPlace,
+  startSteps,
+  step,
+} from '../remedies.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
+
+const FINDINGS_SHOWN = 2;
+const QUOTA_SHARE_MAX = 0.8;
+/** A run that a signal ends after a longer time was probably stopped on purpose. */
+const SHORT_RUN_MS = 10 * 60_000;
+
+/** Returns the steps for a member whose own files are unusable. */
+function repairSteps(facts: HostFacts): RemedyStep[] {
+  // A damaged WAL can hide the cluster id.
+  const cluster =
+    facts.data.clusterId === undefined ? clustersOf(facts).find(({ own }) => own) : ownClusterOf(facts);
+  if (!cluster && facts.machine && facts.peers.length === 0 && facts.storedUrls.length > 0)
+    return recoverSteps(facts);
+  const behind = cluster?.peers.every(
+    ({ metrics }) => metrics && metrics.revision < (facts.data.revision ?? 0),
+  );
+  if (behind)
+    return [
+      step(
+        'This member has a higher revision than the others. Keep its files, and follow docs/recovery/no-valid-backup.md.',
+      ),
+    ];
+  if (cluster || facts.peers.length > 0) return replaceSteps(facts, cluster);
+  return [
+    step(`If this member has peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`),
+    step('If it has none, follow docs/recovery/no-valid-backup.md.'),
+  ];
+}
+
+function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
+  const { verify, host } = facts;
+  if (!verify) return undefined;
+  const damage = verify.findings.filter(countsAsDamage);
+  if (verify.verdict !== 'DAMAGED')
+    return damage.length > 0 || verify.verdict === 'CHANGED WHILE READ'
+      ? notChecked(damage[0]?.message ?? 'the files have changed during the check')
+      : undefined;
+  const found = damage.filter((finding) => (affectedBy(finding) === 'wal') === (part === 'WAL'));
+  if (found.length === 0) return undefined;
+  const more =
+    found.length > FINDINGS_SHOWN
+      ? [`etcdkit verify ${pathArgument(dataDirOf(host))} shows ${plural(verify.damageCount, 'finding')}`]
+      : [];
+  return {
+    summary: `the ${part} is damaged${part === 'database' ? ' or missing' : ''}`,
+    proof: [...found.slice(0, FINDINGS_SHOWN).map(({ message }) => message), ...more],
+    steps: repairSteps(facts),
+    avoid:
+      part === 'WAL'
+        ? 'Do not delete wal/: etcd could then found a second cluster.'
+        : 'Do not delete single files of the member: it would start with a part of the data.',
+  };
+}
+
+export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
+export const checkWalDamage: HostCheck = (facts) => damageIn(facts, 'WAL');
+
+export const checkStartObstacle: HostCheck = ({ verify, version, host }) => {
+  const obstacle = verify?.starts.find((one) => version && one.version === formatMinor(version))?.obstacle;
+  if (obstacle === undefined) return undefined;
+  const minor = formatMinor(version!);
+  return {
+    summary: `etcd ${minor} cannot start from its data`,
+    proof: [obstacle],
+    steps: [
+      step(
+        'Show what must change first',
+        `etcdkit upgrade check ${pathArgument(dataDirOf(host))} --to ${minor}`,
+      ),
+    ],
+    avoid: 'Do not delete the data: the previous version can probably still start from it.',
+  };
+};
+
+/** Returns whether an alarm is active. A running member knows better than its file. */
+export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' | 'corrupt'): boolean {
+  if (health?.isHealthy) return false;
+  return (
+    health?.reason.includes(name.toUpperCase()) ||
+    (data.schema?.alarms.some(({ alarm }) => alarm === ALARM_TYPE[name]) ?? false)
+  );
+}
+
+export const checkDivergence: HostCheck = (facts) => {
+  const [members, ownId, isAlarmed] = [membersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
+  const all = [...(facts.hashes ?? [])];
+  // Only hashes with the same compaction are comparable.
+  const hashes = all.every(([, { compactRevision }]) => compactRevision === all[0]![1].compactRevision)
+    ? all
+    : [];
+  const sharers = (hash: number): number => hashes.filter(([, one]) => one.hash === hash).length;
+  const differs = hashes.some(([, { hash }]) => sharers(hash) < hashes.length);
+  if (!differs && !isAlarmed) {
+    const isCompared = hashes.some(([id]) => id === ownId) && hashes.length > 1;
+    return isCompared || members.length <= 1 || !facts.isRunning
+      ? undefined
+      : notChecked('the hashes of the members were not compared');
+  }
+  const nameOf = (id: bigint): string =>
+    members.filter((one) => one.id === id).map(nameOfMember)[0] ?? formatId(id);
+  const hasMajority = hashes.some(([, { hash }]) => sharers(hash) >= quorumOf(members));
+  const minority = hasMajority
+    ? hashes.filter(([, { hash }]) => sharers(hash) < quorumOf(members)).map(([id]) => id)
+    : [];
+  const cluster = ownClusterOf(facts);
+  const disarm =
+    isAlarmed && obstacleToReplacing(cluster) === undefined
+      ? [step('Clear the alarm', `${ctlCommand(facts, endpointsOfOthers(cluster!))} alarm disarm`)]
+      : [];
+  const replace = replaceSteps(facts, cluster);
+  const isComplete = replace.at(-1)!.commands[0] !== doctorCommand(facts);
+  const unresolved = step(
+    differs || hashes.length < members.length
+      ? 'No majority shows the right data. Follow docs/recovery/corrupt-member.md.'
+      : 'The hashes agree now. If the member that raised the alarm was replaced, clear it with etcdkit ctl --host alarm disarm.',
+  );
+  return {
+    summary: differs
+      ? 'the members have different data'
+      : 'the alarm CORRUPT is active, so the cluster rejects requests',
+    proof: [
+      ...(isAlarmed ? ['etcd has raised the alarm CORRUPT'] : []),
+      ...hashes.map(
+        ([id, { hash, hashRevision }]) => `${nameOf(id)} has hash ${hash} at revision ${hashRevision}`,
+      ),
+    ],
+    steps: minority.includes(ownId!)
+      ? [...replace, ...(isComplete ? disarm : [])]
+      : [
+          minority.length > 0
+            ? step(
+                `The data of this member is that of the majority. Run etcdkit doctor on the host of ${minority.map(nameOf).join(' and ')}.`,
+              )
+            : unresolved,
+        ],
+    avoid: 'Do not only clear the alarm or turn the check off: clients would read wrong data.',
+  };
+};
+
+function usageOf({ own, data, host }: HostFacts): { sizeBytes: number; quotaBytes: number; line: string } {
+  const sizeBytes = own.metrics?.sizeBytes ?? data.sizeBytes ?? 0;
+  const quotaBytes =
+    own.metrics?.quotaBytes || Number(settingText(host.settings, 'quota-backend-bytes')) || DEFAULT_QUOTA;
+  return {
+    sizeBytes,
+    quotaBytes,
+    line: `the database has ${humanizeBytes(sizeBytes)}, and the quota is ${humanizeBytes(quotaBytes)}`,
+  };
+}
+
+function shrinkSteps(facts: HostFacts): RemedyStep[] {
+  const { metrics } = facts.own;
+  if (!metrics?.hasLeader)
+    return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
+  const ctl = `${ctlCommand(facts)} --command-timeout 10m`;
+  const compaction =
+    metrics.compactRevision < metrics.revision
+      ? [step('Drop the history of the keys', `${ctl} compaction --physical ${metrics.revision}`)]
+      : [];
+  return [
+    ...loginSteps(facts),
+    ...compaction,
+    step('Shrink the databases. Each member pauses meanwhile', `${ctl} defrag --cluster`),
+  ];
+}
+
+export const checkQuotaAlarm: HostCheck = (facts) => {
+  if (!hasAlarm(facts, 'nospace')) return undefined;
+  const disarm = facts.own.metrics?.hasLeader
+    ? [
+        step(
+          'Clear the alarm. If it returns, follow docs/recovery/nospace.md',
+          `${ctlCommand(facts)} alarm disarm`,
+        ),
+      ]
+    : [];
+  return {
+    summary: 'the alarm NOSPACE is active, so the cluster rejects writes',
+    proof: ['a member has reached its quota', usageOf(facts).line],
+    steps: [...shrinkSteps(facts), ...disarm],
+    avoid: 'Do not only clear the alarm: the next write raises it again.',
+    isWarning: !facts.isRunning,
+  };
+};
+
+export const checkQuota: HostCheck = (facts) => {
+  const { sizeBytes, quotaBytes, line } = usageOf(facts);
+  if (quotaBytes < 0 || sizeBytes < QUOTA_SHARE_MAX * quotaBytes || !facts.own.metrics) return undefined;
+  return {
+    summary: `the database is at ${Math.round((100 * sizeBytes) / quotaBytes)} % of its quota`,
+    proof: [line],
+    steps: [
+      ...shrinkSteps(facts),
+      step(`If it stays large, raise quota-backend-bytes in ${settingsPlace(facts.host)}.`),
+    ],
+  };
+};
+
+export const checkKills: HostCheck = (facts) => {
+  const { runs, isRunning, host } = facts;
+  if (runs.length === 0) return isRunning ? undefined : notChecked('there is no log');
+  // An operator can restart a unit and then stop it. The kubelet keeps only two logs, and new ones for each manifest.
+  const count = host.log && 'podDirectory' in host.log ? 2 : 3;
+  const ended = (isRunning ? runs.slice(0, -1) : runs).slice(-count);
+  const isShort = ({ stoppedAfterMs = Infinity }): boolean => stoppedAfterMs < SHORT_RUN_MS;
+  if (
+    ended.length < count ||
+    !ended.every(isShort) ||
+    facts.own.health?.isHealthy ||
+    host.manifestFault?.kind === 'moved'
+  )
+    return undefined;
+  const times = ended.map(({ stoppedAfterMs }) => `${Math.round(stoppedAfterMs! / 1000)} s`).join(', ');
+  const look =
+    host.kind === 'kubeadm'
+      ? step(
+          'Find out why the kubelet stops it. Usual reasons are a failed probe, and a cgroup driver that differs from that of containerd',
+          'journalctl -u kubelet -n 200 | grep -i etcd',
+        )
+      : step(
+          'Find out what stops it, such as a timeout of the unit, a timer or a configuration tool',
+          'journalctl -n 200',
+        );
+  return {
+    summary: 'something stops etcd soon after each start',
+    proof: [`in its log, the last ${count} runs end with a signal and no error, after ${times}`],
+    steps: [look, ...(isRunning || host.kind === 'kubeadm' ? [] : startSteps(facts))],
+    avoid: 'Do not restore a backup: etcd has not failed.',
+  };
+};

@@ -1,0 +1,191 @@
+/** Checks of permissions, addresses, ports, locks and disks. */
+import { dirname } from 'node:path';
+import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { dataDirOf, settingPath } from '../../host.ts';
+import { membersOf } from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import type { Holder } from '../machine.ts';
+import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import type { DiskSpace } from '../storage.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
+
+/** etcd allocates the next WAL segment at its start. */
+const SEGMENT_BYTES = 64_000_000;
+/** Room for a few segments. A defragmentation, and a database from the leader, each need a second copy on top. */
+const RESERVE_BYTES = 4 * SEGMENT_BYTES;
+const LINES_MAX = 4;
+const VERBS = { r: 'read', w: 'write', x: 'enter' };
+
+export const withoutMachine = ({ host }: HostFacts): CheckResult =>
+  notChecked(host.root.isForeign ? 'the files are those of another machine' : 'this system has no /proc');
+
+export const checkPermissions: HostCheck = (facts) => {
+  const { host, denials } = facts;
+  if (denials.length === 0)
+    return facts.data.accessError === undefined
+      ? undefined
+      : notChecked(`${facts.data.accessError}; run this as root`);
+  const { uid, gids } = host.account!;
+  const pathsOf = (part: string): string[] =>
+    denials.filter((one) => one.part === part).map(({ path }) => pathArgument(path));
+  const trees = [dataDirOf(host), settingPath(host, 'wal-dir')]
+    .flatMap((path) => (path === undefined ? [] : pathArgument(path)))
+    .join(' ');
+  const [parents, files] = [pathsOf('parent').join(' '), pathsOf('file').join(' ')];
+  const commands = [
+    ...(parents ? [`chmod a+x ${parents}`] : []),
+    ...(pathsOf('data').length > 0
+      ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`]
+      : []),
+    ...(files ? [`chown ${uid} ${files}`, `chmod u+r ${files}`] : []),
+  ];
+  return {
+    summary: 'the user of etcd may not use its files',
+    proof: denials
+      .slice(0, LINES_MAX)
+      .map(
+        ({ path, permission, owner }) =>
+          `user ${uid} cannot ${VERBS[permission]} ${path}, which belongs to ${owner}`,
+      ),
+    steps: [
+      step('Give the files to that user', ...commands),
+      ...(facts.isRunning ? [] : restartSteps(facts)),
+    ],
+    avoid: 'Do not use mode 777: the files hold all secrets of the cluster.',
+  };
+};
+
+export const checkAddresses: HostCheck = (facts) => {
+  const { machine, host } = facts;
+  if (!machine) return withoutMachine(facts);
+  if (machine.unboundUrls.length === 0) return undefined;
+  const update =
+    membersOf(facts).length > 1
+      ? ', and run etcdkit doctor again for the command that informs the other members'
+      : '';
+  return {
+    summary: 'etcd listens on an address that this host does not have',
+    proof: [
+      ...machine.unboundUrls.map((url) => `the address of ${url} is on no interface`),
+      `this host has ${machine.addresses.filter((one) => !one.startsWith('fe80')).join(', ')}`,
+    ],
+    steps: [
+      step(
+        `Give the host its old address again. Otherwise change the URLs in ${settingsPlace(host)}, issue certificates for the new address${update}.`,
+      ),
+    ],
+    avoid: 'Do not delete the data or restore a backup: the data is not the cause.',
+  };
+};
+
+/** Another member may hold the only copy of some data, so no command ends it. */
+function endSteps({ pid, description, isMember }: Holder, facts: HostFacts): RemedyStep[] {
+  if (pid === undefined) return [step('Run etcdkit doctor as root to see that process, and stop it.')];
+  const end = isMember
+    ? step(`${description} is another etcd. Find out what it serves before you stop it.`)
+    : step(`Stop ${description}, or the service that runs it`, `kill ${pid}`);
+  return [end, ...restartSteps(facts)];
+}
+
+export const checkLock: HostCheck = (facts) => {
+  const holder = facts.machine?.lockHolder;
+  if (!facts.machine) return withoutMachine(facts);
+  if (!holder || facts.own.peer?.members || facts.own.health?.isHealthy) return undefined;
+  const hasHiddenListener = facts.machine.portHolders.some(({ pid }) => pid === undefined);
+  if (hasHiddenListener) return notChecked('the processes are hidden; run this as root');
+  return {
+    summary: 'another process has locked the database',
+    proof: [
+      `${holder.description} holds the lock on member/snap/db in ${dataDirOf(facts.host)}, and has none of etcd's ports`,
+    ],
+    steps: endSteps(holder, facts),
+    avoid: 'Do not delete or copy over the database: the lock ends with its process.',
+  };
+};
+
+export const checkPorts: HostCheck = (facts) => {
+  if (!facts.machine) return withoutMachine(facts);
+  const holders = facts.machine.portHolders;
+  const visible = holders.filter(({ pid }) => pid !== undefined);
+  if (visible.length === 0)
+    return holders.length === 0 || facts.isRunning
+      ? undefined
+      : notChecked('the processes are hidden; run this as root');
+  return {
+    summary: 'another process listens on a port of etcd',
+    proof: visible.map(({ url, description }) => `${description} has the port of ${url}`),
+    steps: endSteps(visible[0]!, facts),
+    avoid: 'Do not move etcd to another port: its clients and peers would not find it.',
+  };
+};
+
+const spaceLine = ({ path, freeBytes, sizeBytes }: DiskSpace): string =>
+  `the file system of ${path} has ${humanizeBytes(freeBytes)} of ${humanizeBytes(sizeBytes)} free`;
+
+const NO_WAL_REMOVAL =
+  'Do not delete WAL segments, even if etcd logs "failed to read WAL, cannot be repaired".';
+
+export const checkDisk: HostCheck = (facts) => {
+  const { disks, host } = facts;
+  const readOnly = host.root.isForeign ? undefined : disks.find(({ isReadOnly }) => isReadOnly);
+  if (!readOnly) return undefined;
+  return {
+    summary: 'the disk of etcd is read-only',
+    proof: [`the file system of ${readOnly.path} is mounted read-only`],
+    steps: [step('The kernel does that after a disk error. Read its log', 'dmesg --level=err,crit')],
+    avoid: 'Do not run fsck before you have copied the data directory.',
+  };
+};
+
+export const checkFullDisk: HostCheck = (facts) => {
+  if (facts.disks.length === 0) return notChecked('the data directory is hidden; run this as root');
+  const full = facts.disks.find(
+    ({ freeBytes, holdsWal }) => freeBytes < (holdsWal ? SEGMENT_BYTES : 1 << 20),
+  );
+  if (!full) return undefined;
+  const mount = `"$(df --output=target ${pathArgument(dirname(full.path))} | tail -1)"`;
+  return {
+    summary: 'the disk of etcd is full',
+    proof: [spaceLine(full), `etcd needs ${humanizeBytes(SEGMENT_BYTES)} for its next WAL segment`],
+    steps: [
+      step('List the largest directories', `du -xh -d 3 ${mount} | sort -h | tail`),
+      step(`Free at least ${humanizeBytes(RESERVE_BYTES)} outside of member/, such as logs or images.`),
+      ...(facts.isRunning ? [] : restartSteps(facts)),
+    ],
+    avoid: NO_WAL_REMOVAL,
+  };
+};
+
+export const checkLowDisk: HostCheck = ({ disks, data }) => {
+  const neededBytes = ({ holdsWal }: DiskSpace): number =>
+    RESERVE_BYTES + (holdsWal ? 0 : (data.sizeBytes ?? 0));
+  const low = disks.findLast((disk) => disk.freeBytes < neededBytes(disk));
+  return (
+    low && {
+      summary: 'the disk of etcd is nearly full',
+      proof: [
+        spaceLine(low),
+        `etcd needs ${humanizeBytes(neededBytes(low))} for new WAL segments and a defragmentation`,
+      ],
+      steps: [step('Free space outside of member/.')],
+      avoid: NO_WAL_REMOVAL,
+    }
+  );
+};
+
+export const checkSlowDisk: HostCheck = ({ own: { metrics, health }, isRunning, host }) => {
+  if (!metrics) return isRunning ? notChecked('etcd has not sent its metrics') : undefined;
+  const { syncCount, slowSyncCount } = metrics;
+  if (slowSyncCount === 0) return undefined;
+  const isFrequent = slowSyncCount > 1 && slowSyncCount >= syncCount / 100;
+  return {
+    summary: 'the disk of etcd is slow',
+    proof: [
+      `${slowSyncCount} of ${plural(syncCount, 'sync')} of the WAL since the start took more than a second; etcd needs about 10 ms`,
+    ],
+    steps: [step(`Find what else uses the disk of ${dataDirOf(host)}, or give etcd an SSD of its own.`)],
+    avoid: 'Do not restart or defragment etcd: both add load to the disk.',
+    isWarning: !isFrequent && (health?.isHealthy === true || slowSyncCount === 1),
+  };
+};

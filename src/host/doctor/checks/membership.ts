@@ -1,0 +1,325 @@
+/** Checks of the identity of this member, against what its peers know. */
+import { dirname } from 'node:path';
+import { plural } from '../../../bytes/text/humanize.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { clusterId, formatId, memberId } from '../../../format/ids.ts';
+import { addressOf } from '../../../format/urls.ts';
+import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
+import { initialMembersOf, settingList, settingText } from '../../settings/launch.ts';
+import {
+  absenteesOf,
+  clustersOf,
+  type ClusterView,
+  endpointsOfOthers,
+  hasStarted,
+  membersOf,
+  nameOfMember,
+  obstacleToReplacing,
+  ownClusterOf,
+  ownIdOf,
+  ownNameOf,
+  quorumOf,
+} from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import { isUnspecified } from '../machine.ts';
+import {
+  ctlCommand,
+  loginSteps,
+  moveAsideSteps,
+  promoteCommand,
+  replaceSteps,
+  settingsPlace,
+  startSteps,
+  step,
+  stopSteps,
+} from '../remedies.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
+import { withoutMachine } from './machine.ts';
+
+const namesOf = ({ peers }: ClusterView): string =>
+  peers.map(({ member }) => nameOfMember(member!)).join(' and ');
+
+/** Returns the reason why the peers could not be compared with, or undefined if there are none. */
+function withoutPeers(facts: HostFacts): CheckResult {
+  if (!facts.machine) return withoutMachine(facts);
+  return facts.peers.length > 0 && clustersOf(facts).length === 0
+    ? notChecked('no other member has answered')
+    : undefined;
+}
+
+export const checkClusterId: HostCheck = (facts) => {
+  const id = facts.own.peer?.clusterId ?? facts.data.clusterId;
+  const other = clustersOf(facts).find((one) => one.id !== id && one.own);
+  const allies = clustersOf(facts).find((one) => one.id === id)?.peers.length ?? 0;
+  if (id === undefined || !other || allies >= other.peers.length) return withoutPeers(facts);
+  // A cluster that waits for this member's first start may be the new, empty one.
+  const isEstablished = hasStarted(other.own!) || other.own!.name === '';
+  const outnumbers = other.peers.length >= quorumOf(other.members);
+  return {
+    summary: 'this member belongs to another cluster than its peers',
+    proof: [
+      `its WAL is of cluster ${formatId(id)}${facts.data.revision === undefined ? '' : `, at revision ${Math.max(1, facts.data.revision)}`}`,
+      `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of cluster ${formatId(other.id)}, which lists ${other.own!.peerUrls[0]} as a member`,
+    ],
+    steps: !isEstablished
+      ? [
+          step(
+            'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member has the older history.',
+          ),
+        ]
+      : [
+          ...(outnumbers && obstacleToReplacing(other) !== undefined ? stopSteps(facts) : []),
+          ...replaceSteps(facts, other),
+        ],
+    avoid: 'Do not wipe the other members. If you are restoring all members, stop them and restore them too.',
+  };
+};
+
+export const checkRemoval: HostCheck = (facts) => {
+  const { memberId: id, schema } = facts.data;
+  if (id === undefined) return undefined;
+  const cluster = ownClusterOf(facts);
+  const isRecorded = schema?.removedMembers.includes(id) && schema.members.every((one) => one.id !== id);
+  // A peer without a leader may not have learned of this member yet.
+  const witnesses = cluster?.peers.filter(({ metrics }) => metrics?.hasLeader !== false) ?? [];
+  const isUnlisted =
+    witnesses.length > 0 && cluster!.peers.every(({ members }) => members!.every((one) => one.id !== id));
+  if (!isRecorded && !isUnlisted) return withoutPeers(facts);
+  return {
+    summary: 'this member was removed from its cluster',
+    proof: [
+      isUnlisted
+        ? `its id ${formatId(id)} is not among the members that ${namesOf(cluster!)} list`
+        : `its database lists its own id ${formatId(id)} as removed`,
+    ],
+    steps: replaceSteps(facts, cluster),
+    avoid: 'Do not use --force-new-cluster: it would make a second cluster with the same id.',
+  };
+};
+
+export const checkWipedData: HostCheck = (facts) => {
+  const { data, host } = facts;
+  if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
+  const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
+  if (!cluster) return withoutPeers(facts);
+  return {
+    summary: 'this member has lost its data',
+    proof: [
+      `${hostWalDirOf(host)} has no ${data.wal === 'absent' ? 'WAL' : 'entry from a leader'}`,
+      `${namesOf(cluster)} know ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
+    ],
+    steps: [
+      step(`If the data is only on a disk that is not mounted at ${dataDirOf(host)}, mount it instead.`),
+      ...replaceSteps(facts, cluster),
+    ],
+    avoid:
+      'Do not only set initial-cluster-state to existing: the leader remembers the lost entries, and etcd panics.',
+  };
+};
+
+/** Returns the id of the cluster that the settings would found. */
+function initialClusterId({ host: { settings } }: HostFacts): bigint {
+  const token = settingText(settings, 'initial-cluster-token');
+  return clusterId([...initialMembersOf(settings).values()].map((peerUrls) => memberId({ peerUrls, token })));
+}
+
+function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): string[] {
+  const { settings } = facts.host;
+  const initial = initialMembersOf(settings);
+  const textOf = (urls: readonly string[]): string => urls.toSorted().join(', ');
+  const [name, advertised] = [ownNameOf(facts), textOf(settingList(settings, 'initial-advertise-peer-urls'))];
+  const own = initial.get(name);
+  const problems = !own
+    ? [`initial-cluster lacks this member's name, ${name}`]
+    : textOf(own) === advertised || own.concat(advertised).some(hasHostName)
+      ? []
+      : [`initial-cluster has ${textOf(own)} for ${name}, but it advertises ${advertised}`];
+  if (!cluster) return problems;
+  if (!cluster.own) return [...problems, `${namesOf(cluster)} list no member with ${advertised}`];
+  if (settingText(settings, 'initial-cluster-state') === 'new')
+    return initialClusterId(facts) === cluster.id
+      ? problems
+      : [...problems, `initial-cluster-state is new, but cluster ${formatId(cluster.id)} exists`];
+  const [listed, actual] = [
+    [...initial.values()].flat(),
+    cluster.members.flatMap(({ peerUrls }) => peerUrls),
+  ];
+  const isResolved = listed.length === actual.length && [...listed, ...actual].some(hasHostName);
+  return textOf(listed) === textOf(actual) || isResolved
+    ? problems
+    : [...problems, `initial-cluster has ${textOf(listed)}, but the cluster has ${textOf(actual)}`];
+}
+
+/** etcd compares such URLs after it has resolved them. */
+const hasHostName = (url: string): boolean => /\/\/[^[:]*[a-z][^:]*:/i.test(url);
+
+export const checkJoin: HostCheck = (facts) => {
+  const { settings } = facts.host;
+  const usesDiscovery = [...settings.values].some(
+    ([name, { text }]) => ['discovery', 'discovery-srv', 'discovery-endpoints'].includes(name) && text !== '',
+  );
+  if (facts.data.wal !== 'absent' || usesDiscovery || isRancher(facts.host)) return undefined;
+  const cluster = clustersOf(facts).find(({ own }) => own) ?? clustersOf(facts)[0];
+  const proof = joinProblems(facts, cluster);
+  if (proof.length === 0) return withoutPeers(facts);
+  return {
+    summary: 'this member cannot join with its settings',
+    proof,
+    steps: cluster
+      ? replaceSteps(facts, cluster)
+      : [step(`Correct name or initial-cluster in ${settingsPlace(facts.host)}.`)],
+    avoid:
+      'Do not add the member a second time: each voter that never starts brings the cluster closer to losing its quorum.',
+  };
+};
+
+export const checkNestedRestore: HostCheck = (facts) => {
+  const { nested, data, host } = facts;
+  const revision = facts.own.metrics?.revision ?? data.revision ?? 0;
+  if (!nested || nested.revision <= revision) return undefined;
+  const dataDir = dataDirOf(host);
+  const owner =
+    host.account && host.account.uid !== 0
+      ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(dataDir)}`]
+      : [];
+  const isSimple =
+    nested.isOlder &&
+    settingPath(host, 'wal-dir') === undefined &&
+    dirname(dirname(nested.memberDir)) === dataDir &&
+    !nested.memberDir.endsWith('/member/member');
+  const restored = { ...facts, data: { ...data, wal: 'unused' as const } };
+  return {
+    summary: 'a restore lies one directory too deep, so etcd does not use it',
+    proof: [
+      `${nested.memberDir} is a restored member at revision ${nested.revision} that has never run`,
+      `etcd uses ${dataDir}/member, which ${data.wal === 'absent' ? 'has no WAL' : `is at revision ${Math.max(1, revision)}`}`,
+    ],
+    steps: isSimple
+      ? [
+          ...stopSteps(facts),
+          ...moveAsideSteps(facts),
+          step(
+            'Put the restored data in its place, on every restored host',
+            `mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`,
+            ...owner,
+          ),
+          ...startSteps(restored),
+        ]
+      : [
+          step(
+            'If etcd is to use it, follow docs/recovery/all-members-gone.md. Otherwise move it out of the data directory.',
+          ),
+        ],
+    avoid: 'Do not let clients write meanwhile: the restored data lacks those writes.',
+    isWarning: !nested.isOlder,
+  };
+};
+
+/** Returns whether a listener receives the connections to a URL. A host name may resolve to any address. */
+function isServedBy(url: string, listenUrl: string): boolean {
+  const [wanted, listened] = [addressOf(url), addressOf(listenUrl)];
+  if (wanted.kind !== 'tcp' || listened.kind !== 'tcp') return url === listenUrl;
+  const hasHost =
+    wanted.host === listened.host || isUnspecified(listened.host) || [url, listenUrl].some(hasHostName);
+  return hasHost && wanted.port === listened.port && wanted.isSecure === listened.isSecure;
+}
+
+export const checkPeerUrl: HostCheck = (facts) => {
+  const { settings } = facts.host;
+  const cluster = ownClusterOf(facts);
+  const own = (cluster?.members ?? membersOf(facts)).find(({ id }) => id === ownIdOf(facts));
+  const listened = settingList(settings, 'listen-peer-urls');
+  const isServed = (url: string): boolean => listened.some((one) => isServedBy(url, one));
+  // A proxy or NAT can lead from the registered URL to the listener.
+  const isReached = facts.registered.some(({ url, members }) => members && own?.peerUrls.includes(url));
+  if (!own || own.peerUrls.some(isServed) || isReached || !facts.isRunning || membersOf(facts).length === 1)
+    return undefined;
+  const wanted = [
+    ...settingList(settings, 'initial-advertise-peer-urls').filter(isServed),
+    ...listened.filter((url) => !/\/\/(?:0\.0\.0\.0|\[::\]):/.test(url)),
+  ][0];
+  const endpoints = cluster ? endpointsOfOthers(cluster) : [];
+  const update =
+    wanted &&
+    endpoints.length > 0 &&
+    `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
+  return {
+    summary: 'the other members call this one at a URL on which it does not listen',
+    proof: [
+      `the cluster has ${own.peerUrls.join(', ')} for this member`,
+      `it listens on ${listened.join(', ')}`,
+    ],
+    steps: update
+      ? [...loginSteps(facts), step('Register the new URL', update)]
+      : [step(`Set listen-peer-urls to ${own.peerUrls.join(',')} again in ${settingsPlace(facts.host)}.`)],
+    avoid: 'Do not remove and add the member: its data is not the cause.',
+  };
+};
+
+export const checkQuorum: HostCheck = (facts) => {
+  if (!facts.machine) return withoutMachine(facts);
+  const voters = membersOf(facts).filter(({ isLearner }) => !isLearner);
+  const absent = absenteesOf(facts).filter(({ member, isCertain }) => isCertain && !member.isLearner);
+  if (voters.length - absent.length >= quorumOf(voters) || voters.length === 0 || facts.own.health?.isHealthy)
+    return undefined;
+  return {
+    summary: `the cluster has no quorum: ${absent.length} of ${plural(voters.length, 'voter')} do not take part`,
+    proof: absent.map(({ text }) => text),
+    steps: [
+      step(
+        `Run etcdkit doctor on the ${absent.length > 1 ? 'hosts' : 'host'} of ${absent.map(({ member }) => nameOfMember(member)).join(' and ')}. If etcd is healthy there, check the network and the firewall.`,
+      ),
+      step('Only if those members are lost for good, follow docs/recovery/quorum-lost.md.'),
+    ],
+    avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
+    // The missing quorum does not end etcd, unless a probe or a timeout stops it.
+    isWarning:
+      !facts.isRunning &&
+      facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
+  };
+};
+
+export const checkPeers: HostCheck = (facts) => {
+  if (!facts.machine) return undefined;
+  const absent = absenteesOf(facts);
+  const certain = absent.filter(({ isCertain }) => isCertain);
+  if (certain.length === 0)
+    return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
+  const names = certain.map(({ member }) => nameOfMember(member)).join(' and ');
+  return {
+    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot be reached`,
+    proof: certain.map(({ text }) => text),
+    steps: [step(`Run etcdkit doctor on the ${certain.length > 1 ? 'hosts' : 'host'} of ${names}.`)],
+    avoid: 'Do not stop another member meanwhile.',
+  };
+};
+
+export const checkLearner: HostCheck = (facts) => {
+  const cluster = ownClusterOf(facts);
+  if (
+    !cluster?.own?.isLearner ||
+    !facts.isRunning ||
+    endpointsOfOthers(cluster).length === 0 ||
+    isRancher(facts.host)
+  )
+    return undefined;
+  const promote = promoteCommand(ctlCommand(facts, endpointsOfOthers(cluster)), cluster.own.peerUrls[0]!);
+  return {
+    summary: 'this member is a learner',
+    proof: ['it has no vote, and serves no writes'],
+    steps: [step('If it is to vote, promote it', promote)],
+  };
+};
+
+export const checkClocks: HostCheck = ({ peers }) => {
+  const skewed = peers.filter(({ skewMs = 0 }) => Math.abs(skewMs) > 1000);
+  if (skewed.length === 0) return undefined;
+  return {
+    summary: 'the clocks of the members differ',
+    proof: skewed.map(
+      ({ url, skewMs }) =>
+        `the clock at ${url} is ${(Math.abs(skewMs!) / 1000).toFixed(1)} s ${skewMs! > 0 ? 'ahead of' : 'behind'} this one`,
+    ),
+    steps: [step('Check the time service on each host', 'timedatectl status')],
+  };
+};

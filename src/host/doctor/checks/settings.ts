@@ -1,0 +1,171 @@
+/** Checks of the manifest, the settings and the version. */
+import { basename } from 'node:path';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { isNewer } from '../../../member/upgrade.ts';
+import { formatMinor, isSupportedVersion, knownVersion, type Version } from '../../../store/versions.ts';
+import type { SettingChanges } from '../../edit.ts';
+import { dataDirOf, type Host, mountOf } from '../../host.ts';
+import { freePathFor } from '../../readers/static-pod.ts';
+import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
+import { isKnownTo } from '../../settings/known-flags.ts';
+import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
+import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
+import { membersOf } from '../cluster.ts';
+import { changeSteps, doctorCommand, restartSteps, settingsPlace, startSteps, step } from '../remedies.ts';
+import { type HostCheck, notChecked } from './check.ts';
+
+export const checkManifest: HostCheck = ({ host: { manifestFault: fault, source } }) => {
+  if (fault?.kind !== 'invalid' && fault?.kind !== 'missing') return undefined;
+  const isMissing = fault.kind === 'missing';
+  return {
+    summary: isMissing ? 'the manifest of etcd is missing' : 'the kubelet cannot use the manifest of etcd',
+    proof: [
+      isMissing
+        ? `${source} does not exist, but the API server uses an etcd on this host`
+        : `${source}: ${fault.reason}`,
+    ],
+    steps: [
+      step(
+        `${isMissing ? 'Put back' : 'Correct the file, or put back'} its last good version. An upgrade leaves one in /etc/kubernetes/tmp.`,
+      ),
+    ],
+    avoid: 'Do not run kubeadm reset: it deletes the data of this member.',
+  };
+};
+
+export const checkDoubledManifest: HostCheck = (facts) => {
+  const { manifestFault: fault, source, root } = facts.host;
+  if (fault?.kind !== 'doubled') return undefined;
+  const moves = fault.others.map(
+    (path) => `mv ${pathArgument(path)} ${pathArgument(freePathFor(root, `unused-${basename(path)}`))}`,
+  );
+  return {
+    summary: 'the kubelet has several manifests of etcd',
+    proof: [
+      `${[source, ...fault.others].join(' and ')} each define etcd`,
+      'the kubelet loads every file in that directory whose name does not start with a dot',
+    ],
+    steps: [step(`Keep only ${basename(source)}`, ...moves), ...(facts.isRunning ? [] : restartSteps(facts))],
+    avoid: 'Do not keep copies of a manifest in its directory.',
+  };
+};
+
+export const checkMovedManifest: HostCheck = (facts) => {
+  const { manifestFault, source } = facts.host;
+  if (manifestFault?.kind !== 'moved') return undefined;
+  return {
+    summary: 'the manifest of etcd was moved, so the kubelet does not start it',
+    proof: ['the kubelet has no manifest of etcd', `${source} is one`],
+    steps: startSteps(facts),
+    avoid: 'Do not start it while the other members are being restored.',
+  };
+};
+
+export const checkVersion: HostCheck = (facts) => {
+  const { version, data, host } = facts;
+  const { storageVersion, clusterVersion, downgrade } = data.schema ?? {};
+  if (!version) return facts.isRunning ? undefined : notChecked('the version of etcd is unknown');
+  const marks = {
+    'storage version': storageVersion,
+    'cluster version': downgrade?.isEnabled ? downgrade.targetVersion : clusterVersion,
+  };
+  const newer = Object.entries(marks).find(([, mark]) => mark !== undefined && isNewer(mark, version));
+  if (!newer) return undefined;
+  const needed = newer[1]!.replace(/\.\d+$/, '');
+  return {
+    summary: `etcd ${formatMinor(version)} is too old for its data`,
+    proof: [
+      `${host.source} starts etcd ${formatMinor(version)}`,
+      `the ${newer[0]} in ${dataDirOf(host)} is ${newer[1]}`,
+    ],
+    steps: [
+      step(
+        `Go back to the ${host.kind === 'systemd' ? 'program' : 'image'} of etcd ${needed}. For a downgrade, follow docs/recovery/failed-upgrade.md.`,
+      ),
+    ],
+    avoid: 'Do not delete the data: the old version cannot join a newer cluster either.',
+  };
+};
+
+export const checkSettings: HostCheck = (facts) => {
+  const { host } = facts;
+  const known = facts.version && knownVersion(formatMinor(facts.version));
+  const version = known && isSupportedVersion(known) ? known : undefined;
+  const fatal =
+    version &&
+    judgeSettings(host.settings, version, host.source).findings.filter(
+      ({ severity }) => severity === 'fatal',
+    );
+  const proof = [
+    ...(fatal?.map(({ message }) => message) ?? launchErrorsOf(host.settings)),
+    ...unmountedPaths(host),
+  ];
+  if (proof.length === 0)
+    return version || facts.isRunning
+      ? undefined
+      : notChecked('the flags of this version of etcd are unknown');
+  const changes =
+    version && proof.length === unknownFlagsOf(host.settings, version).length
+      ? changesFor(host, version)
+      : undefined;
+  const hints = fatal?.flatMap(({ hint }) => hint ?? []) ?? [];
+  return {
+    summary: 'etcd rejects its settings',
+    proof,
+    steps: changes
+      ? changeSteps(facts, { text: `Use the flags of etcd ${version}`, changes }, startSteps(facts))
+      : [
+          step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`),
+          step('Check again', doctorCommand(facts)),
+        ],
+    avoid: 'Do not touch the data: etcd exits before it reads any.',
+  };
+};
+
+/** A path outside the volumes of a pod lies in its container, which is new at each start. */
+function unmountedPaths({ view, settings }: Host): string[] {
+  const names = ['data-dir', 'wal-dir', 'cert-file', 'key-file', 'peer-cert-file', 'peer-key-file'] as const;
+  return names.flatMap((name) => {
+    const path = settingText(settings, name);
+    return path === '' || view.mounts.length === 0 || mountOf(view, path)
+      ? []
+      : `--${name} is ${path}, which is on no volume of the host`;
+  });
+}
+
+/** Returns the new names of renamed flags. Returns undefined for any other unknown flag, which may be a typing error. */
+function changesFor({ settings }: Host, version: Version): SettingChanges | undefined {
+  const changes = new Map<ServeFlag, string | undefined>();
+  const gates = settingList(settings, 'feature-gates');
+  for (const name of unknownFlagsOf(settings, version)) {
+    if (!isServeFlag(name)) return undefined;
+    const { treatment } = SERVE_FLAGS[name];
+    const value = settings.flags.get(name)!;
+    if (treatment.kind === 'gate' && isKnownTo(version, 'feature-gates')) {
+      if (!gates.some((gate) => gate.startsWith(`${treatment.of}=`))) gates.push(`${treatment.of}=${value}`);
+      changes.set('feature-gates', gates.join(','));
+    } else if (treatment.kind === 'alias' && isKnownTo(version, treatment.of as ServeFlag))
+      changes.set(treatment.of as ServeFlag, value);
+    else return undefined;
+    changes.set(name, undefined);
+  }
+  return settings.file ? undefined : changes;
+}
+
+export const checkForcedCluster: HostCheck = (facts) => {
+  const { settings } = facts.host;
+  if (!isSwitchedOn(settings, 'force-new-cluster')) return undefined;
+  const memberCount = membersOf(facts).length;
+  const changes = new Map([['force-new-cluster', undefined] as const]);
+  const values = new Map([...settings.values].filter(([name]) => name !== 'force-new-cluster'));
+  const changed = { ...facts, host: { ...facts.host, settings: { ...settings, values } } };
+  return {
+    summary: 'force-new-cluster is still set',
+    proof: [
+      `with ${settings.values.get('force-new-cluster')!.origin}, every start removes all other members`,
+    ],
+    steps: changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed)),
+    avoid: 'Do not restart etcd before the setting is removed.',
+    isWarning: memberCount === 1,
+  };
+};

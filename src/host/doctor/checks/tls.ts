@@ -1,0 +1,268 @@
+/** Checks of the certificates and keys. */
+import type { X509Certificate } from 'node:crypto';
+import { basename } from 'node:path';
+import { plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { isForHost } from '../../../format/tls/names.ts';
+import { chainTo, isForClients, isValidAt, type PairFile } from '../../certificates.ts';
+import { isRancher } from '../../host.ts';
+import { initialMembersOf, settingList } from '../../settings/launch.ts';
+import { membersOf, ownIdOf } from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import { type RemedyStep, restartSteps, step } from '../remedies.ts';
+import { type HostCheck, notChecked } from './check.ts';
+
+const DAY_MS = 24 * 3_600_000;
+const WARNING_DAYS = 30;
+
+/** The names of kubeadm for its certificates, by the names of their files. */
+const KUBEADM_NAMES: Readonly<Record<string, string>> = {
+  'server.crt': 'etcd-server',
+  'peer.crt': 'etcd-peer',
+  'healthcheck-client.crt': 'etcd-healthcheck-client',
+  'apiserver-etcd-client.crt': 'apiserver-etcd-client',
+};
+
+const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
+
+function hasPeers(facts: HostFacts): boolean {
+  const members = membersOf(facts);
+  return members.length > 0 ? members.length > 1 : initialMembersOf(facts.host.settings).size > 1;
+}
+
+/** Returns whether no running program depends on the pair. */
+const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
+  pair.role === 'operator' || (isOfPeers(pair) && !hasPeers(facts));
+
+/** Returns the steps that issue the pairs again. `renew` keeps the names of a certificate, and `create` takes them from the host. */
+function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' | 'create'): RemedyStep[] {
+  const { kind, service } = facts.host;
+  const restart = facts.isRunning ? [] : restartSteps(facts);
+  const unique = [...new Map(pairs.map((pair) => [pair.path, pair])).values()];
+  if (isRancher(facts.host))
+    return [
+      step(
+        'Issue the certificates again',
+        service!.stop[0]!,
+        `${kind} certificate rotate --service etcd`,
+        ...service!.start,
+      ),
+    ];
+  const names = unique.map(({ path }) => KUBEADM_NAMES[basename(path)]);
+  if (kind !== 'kubeadm' || names.includes(undefined)) {
+    const files = unique.map(({ path }) => path).join(' and ');
+    return [
+      step(`Issue ${files} again from the CA of the cluster. A running etcd loads the new files by itself.`),
+      ...restart,
+    ];
+  }
+  const commands = unique.flatMap(({ path, keyPath }, at) =>
+    how === 'renew'
+      ? `kubeadm certs renew ${names[at]}`
+      : [
+          `for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
+          `kubeadm init phase certs ${names[at]}`,
+        ],
+  );
+  const api = unique.some(({ role }) => role === 'API server')
+    ? [step('If the API server still fails, restart it.')]
+    : [];
+  return [
+    step('Issue the certificates again. A running etcd loads them by itself', ...commands),
+    ...restart,
+    ...api,
+  ];
+}
+
+const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
+
+export const checkTlsFiles: HostCheck = (facts) => {
+  const broken = facts.pairs.filter(({ problem }) => problem !== undefined);
+  const authorities = facts.pairs.flatMap(({ authorities: file, role }) =>
+    file?.problem === undefined || role === 'operator' ? [] : file,
+  );
+  const hidden = facts.pairs.find(({ isHidden }) => isHidden);
+  if (broken.length + authorities.length === 0)
+    return hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`);
+  const paths = [...new Set(authorities.map(({ path }) => path))];
+  return {
+    summary: 'a certificate or a key is missing or unusable',
+    proof: [
+      ...new Set(
+        [...broken, ...authorities].map(({ path, problem }) =>
+          problem!.includes(path) ? problem! : `${path}: ${problem}`,
+        ),
+      ),
+    ],
+    steps:
+      paths.length > 0
+        ? [step(`Copy ${paths.join(' and ')} from another member.`), ...restartSteps(facts)]
+        : issueSteps(facts, broken, 'create'),
+    avoid: NO_NEW_CA,
+    // etcd reads a CA file only at its start, and a key pair at each connection.
+    isWarning: broken.every(({ role }) => role === 'operator') && (paths.length === 0 || facts.isRunning),
+  };
+};
+
+interface Dated {
+  pair: PairFile;
+  /** The file that holds the certificate. */
+  path: string;
+  certificate: X509Certificate;
+  isAuthority: boolean;
+}
+
+/** Returns each certificate on which a pair depends. An unused one in a CA file does not count. */
+function datedCertificates({ pairs, nowMs }: HostFacts): Dated[] {
+  return pairs.flatMap((pair) => {
+    const { certificates, authorities } = pair;
+    const chain = chainTo(certificates, authorities?.certificates ?? [], nowMs) ?? certificates.slice(0, 1);
+    return chain.map((certificate, at) => {
+      const path = certificates.includes(certificate) ? pair.path : authorities!.path;
+      return { pair, path, certificate, isAuthority: at > 0 };
+    });
+  });
+}
+
+const dateText = (date: string): string => `${new Date(date).toISOString().slice(0, 16)}Z`;
+
+function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
+  const authority = found.find(({ isAuthority }) => isAuthority);
+  if (!authority)
+    return issueSteps(
+      facts,
+      found.map(({ pair }) => pair),
+      'renew',
+    );
+  return [
+    step(
+      `Extend the CA in ${authority.path} with its old key and name, copy it to all members, and restart them one at a time.`,
+    ),
+  ];
+}
+
+export const checkExpiry: HostCheck = (facts) => {
+  const { nowMs } = facts;
+  const invalid = datedCertificates(facts).filter(({ certificate }) => !isValidAt(certificate, nowMs));
+  if (invalid.length === 0) return undefined;
+  const isEarly = ({ certificate }: Dated): boolean => Date.parse(certificate.validFrom) > nowMs;
+  const lineOf = (one: Dated): string =>
+    isEarly(one)
+      ? `${one.path} is valid only from ${dateText(one.certificate.validFrom)}`
+      : `${one.path} expired at ${dateText(one.certificate.validTo)}`;
+  const clock = step(`Check the clock first: it shows ${dateText(new Date(nowMs).toISOString())}.`);
+  return {
+    summary: invalid.every(isEarly) ? 'a certificate is not yet valid' : 'a certificate has expired',
+    proof: [...new Set(invalid.map(lineOf))],
+    steps: [...(invalid.some(isEarly) ? [clock] : []), ...renewSteps(facts, invalid)],
+    avoid: NO_NEW_CA,
+    isWarning: invalid.every(({ pair }) => isIdle(pair, facts)),
+  };
+};
+
+export const checkComingExpiry: HostCheck = (facts) => {
+  const daysLeft = ({ certificate }: Dated): number =>
+    (Date.parse(certificate.validTo) - facts.nowMs) / DAY_MS;
+  const found = datedCertificates(facts).filter((one) => daysLeft(one) >= 0 && daysLeft(one) < WARNING_DAYS);
+  if (found.length === 0) return undefined;
+  return {
+    summary: `a certificate expires within ${plural(Math.ceil(Math.min(...found.map(daysLeft))), 'day')}`,
+    proof: [
+      ...new Set(found.map(({ path, certificate }) => `${path} expires at ${dateText(certificate.validTo)}`)),
+    ],
+    steps: renewSteps({ ...facts, isRunning: true }, found),
+  };
+};
+
+type Mismatch = { pair: PairFile; text: string };
+
+function wrongNames(facts: HostFacts): Mismatch[] {
+  const { settings } = facts.host;
+  const peerUrls = membersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? facts.ownUrls;
+  const urlsByRole = {
+    server: settingList(settings, 'advertise-client-urls'),
+    peer: hasPeers(facts) ? peerUrls : [],
+  };
+  return facts.pairs.flatMap((pair) => {
+    const [leaf] = pair.certificates;
+    const urls = pair.role === 'server' || pair.role === 'peer' ? urlsByRole[pair.role] : [];
+    const hosts = urls.filter((url) => url.startsWith('https:')).map((url) => URL.parse(url)?.hostname ?? '');
+    const lacking = hosts.filter(
+      (host) => leaf && !['0.0.0.0', '[::]', ''].includes(host) && !isForHost(leaf, host),
+    );
+    return lacking.map((host) => ({
+      pair,
+      text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but this member advertises ${host}`,
+    }));
+  });
+}
+
+function wrongIssuers(facts: HostFacts): Mismatch[] {
+  const { pairs, peers, nowMs } = facts;
+  const unsigned = (pair: PairFile | undefined, judge: PairFile | undefined): Mismatch[] => {
+    const { path, certificates = [] } = judge?.authorities ?? {};
+    const isUnsigned =
+      pair?.pem && certificates.length > 0 && !chainTo(pair.certificates, certificates, nowMs);
+    return isUnsigned ? [{ pair, text: `${pair.path} is not signed by a CA in ${path}` }] : [];
+  };
+  const [server, api] = (['server', 'API server'] as const).map((role) =>
+    pairs.find((pair) => pair.role === role),
+  );
+  const outgoing = pairs.findLast(isOfPeers);
+  const ofClients = [
+    ...unsigned(server, api ?? pairs.find(({ role }) => role === 'operator')),
+    ...unsigned(api, server),
+  ];
+  if (!outgoing?.pem || !hasPeers(facts)) return ofClients;
+  // During a rotation of the CA, only the peers know which certificates count.
+  const isAccepted = peers.some(({ members, failure }) => members && !failure);
+  const rejections = peers.filter(({ failure }) => failure?.isAboutCertificate);
+  const isDated = outgoing.certificates.every((one) => isValidAt(one, nowMs));
+  const usage = isForClients(outgoing.certificates[0]!)
+    ? []
+    : [{ pair: outgoing, text: `${outgoing.path} is not allowed for clients, as a peer needs it` }];
+  const rejected = rejections.map(({ url, failure }) => ({
+    pair: outgoing,
+    text: `${url} rejects ${outgoing.path}: ${failure!.reason}`,
+  }));
+  return isAccepted || !isDated
+    ? ofClients
+    : [...ofClients, ...unsigned(outgoing, outgoing), ...(rejected.length > 0 ? usage : []), ...rejected];
+}
+
+export const checkCertificateMatch: HostCheck = (facts) => {
+  const found = [...wrongNames(facts), ...wrongIssuers(facts)];
+  const answers = facts.peers.filter(({ members }) => members);
+  const isUnknownIssuer = ({ distrust = '' }): boolean => /UNABLE_TO|SELF_SIGNED|SIGNATURE/.test(distrust);
+  const authorities = facts.pairs.find(isOfPeers)?.authorities;
+  const hasWrongCa =
+    authorities !== undefined &&
+    answers.length > 0 &&
+    answers.every(isUnknownIssuer) &&
+    (answers.length > 1 || found.length > 0);
+  if (found.length === 0 && !hasWrongCa) return undefined;
+  return {
+    summary: hasWrongCa
+      ? 'this member has another CA than its peers'
+      : 'a certificate has the wrong names or the wrong CA',
+    proof: [
+      ...found.map(({ text }) => text),
+      ...(hasWrongCa
+        ? answers.map(({ url }) => `the certificate of ${url} is not signed by a CA in ${authorities.path}`)
+        : []),
+    ],
+    steps: hasWrongCa
+      ? [
+          step(
+            `Copy ${authorities.path} from another member, and issue this member's certificates from that CA.`,
+          ),
+          ...restartSteps(facts),
+        ]
+      : issueSteps(
+          facts,
+          found.map(({ pair }) => pair),
+          'create',
+        ),
+    avoid: 'Do not turn the verification off: any host could then read and change the data.',
+  };
+};

@@ -1,0 +1,126 @@
+/** Derives from the answers of the peers which clusters exist, and what they know about this member. */
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { settingText } from '../settings/launch.ts';
+import type { HostFacts, Peer } from './facts.ts';
+
+/** A cluster, as its members other than this one describe it. */
+export interface ClusterView {
+  id: bigint;
+  members: Member[];
+  /** The entry that has this member's peer URL, or its id. */
+  own: Member | undefined;
+  /** One trusted answer for each other member that has answered. */
+  peers: Peer[];
+}
+
+export const quorumOf = (members: readonly Member[]): number =>
+  Math.floor(members.filter(({ isLearner }) => !isLearner).length / 2) + 1;
+
+/** A member publishes its client URLs at its first start. The members of a new cluster have their names before that. */
+export const hasStarted = ({ clientUrls }: Member): boolean => clientUrls.length > 0;
+
+export const nameOfMember = ({ name, id }: Member): string => name || formatId(id);
+
+/** Returns the clusters that have answered, the one with the most answers first. */
+export function clustersOf({ peers, ownUrls, data }: HostFacts): ClusterView[] {
+  const trusted = peers.filter(({ member, distrust }) => member && distrust === undefined);
+  const views = [...new Set(trusted.map(({ clusterId }) => clusterId!))].map((id) => {
+    const answers = new Map(
+      trusted.filter(({ clusterId }) => clusterId === id).map((peer) => [peer.member!.id, peer]),
+    );
+    // A member without a leader can have an old list.
+    const [first] = [...answers.values()].sort(
+      (a, b) => Number(!a.metrics?.hasLeader) - Number(!b.metrics?.hasLeader),
+    );
+    const members = first!.members!;
+    const own =
+      members.find(({ id: one }) => one === data.memberId && id === data.clusterId) ??
+      members.find(({ peerUrls }) => peerUrls.some((url) => ownUrls.includes(url)));
+    const others = [...answers.values()].filter(
+      ({ member }) => member!.id !== own?.id && members.some((one) => one.id === member!.id),
+    );
+    return { id, members, own, peers: others };
+  });
+  return views
+    .filter((view) => view.peers.length > 0)
+    .sort((a, b) => b.peers.length - a.peers.length || b.members.length - a.members.length);
+}
+
+/** Returns the cluster of this member's WAL, if another member of it has answered. */
+export const ownClusterOf = (facts: HostFacts): ClusterView | undefined =>
+  clustersOf(facts).find(({ id }) => id === facts.data.clusterId);
+
+/** Returns the best known members of this member's own cluster. */
+export function membersOf(facts: HostFacts): Member[] {
+  return facts.own.peer?.members ?? ownClusterOf(facts)?.members ?? facts.data.schema?.members ?? [];
+}
+
+export const ownIdOf = ({ data, own }: HostFacts): bigint | undefined => own.metrics?.id ?? data.memberId;
+
+/** Returns the name of this member in its settings. */
+export const ownNameOf = ({ host }: HostFacts): string => settingText(host.settings, 'name');
+
+/** Another member of this member's cluster that does not take part in it. */
+export interface Absentee {
+  member: Member;
+  /** Whether that is proven. Otherwise the member may only have rejected the credentials of this process. */
+  isCertain: boolean;
+  /** A sentence with its name, its URL and the reason. */
+  text: string;
+}
+
+const DISTRUST: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'its certificate has expired',
+  CERT_NOT_YET_VALID: 'its certificate is not yet valid',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is not for that address',
+};
+
+/** Returns the started members and the voters that have not answered for this cluster. */
+export function absenteesOf(facts: HostFacts): Absentee[] {
+  const clusterId = facts.own.peer?.clusterId ?? facts.data.clusterId;
+  const others = membersOf(facts).filter(
+    (one) => one.id !== ownIdOf(facts) && (hasStarted(one) || !one.isLearner),
+  );
+  return others.flatMap((member) => {
+    const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
+    if (answers.some((one) => one.clusterId === clusterId && one.distrust === undefined)) return [];
+    const { url = member.peerUrls[0], failure, distrust, clusterId: other } = answers[0] ?? {};
+    const reason =
+      distrust !== undefined
+        ? (DISTRUST[distrust] ?? 'its certificate is not from the CA of this member')
+        : other === undefined
+          ? (failure?.reason ?? 'it has the URL of this member')
+          : `it is a member of another cluster, ${formatId(other)}`;
+    return {
+      member,
+      isCertain: other !== undefined || failure?.kind !== 'rejected',
+      text: `${nameOfMember(member)} at ${url}: ${reason}`,
+    };
+  });
+}
+
+/**
+ * Returns why this member must not be replaced now, or undefined if it may be. All other voters must have answered with
+ * a leader, and must be a quorum without this member.
+ */
+export function obstacleToReplacing(cluster: ClusterView | undefined): string | undefined {
+  if (!cluster) return 'no other member has answered';
+  const voters = cluster.members.filter(({ id, isLearner }) => id !== cluster.own?.id && !isLearner);
+  for (const voter of voters) {
+    const peer = cluster.peers.find(({ member }) => member!.id === voter.id);
+    if (!peer) return `${nameOfMember(voter)} has not answered`;
+    if (!peer.metrics) return `${nameOfMember(voter)} has not answered on its client port`;
+    if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
+  }
+  return voters.length < quorumOf(cluster.members)
+    ? 'the others are not a quorum without this member'
+    : undefined;
+}
+
+/** Returns the client URLs at which the other voters have answered with a leader. */
+export function endpointsOfOthers({ peers }: ClusterView): string[] {
+  return peers.flatMap(({ member, metrics }) =>
+    metrics?.hasLeader && !member!.isLearner ? metrics.clientUrl : [],
+  );
+}

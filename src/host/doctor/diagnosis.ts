@@ -1,0 +1,134 @@
+/** The table of checks, and the verdict that follows from it. docs/doctor.md lists the ids. */
+import type { Fault, HostCheck } from './checks/check.ts';
+import * as data from './checks/data.ts';
+import * as machine from './checks/machine.ts';
+import * as membership from './checks/membership.ts';
+import * as settings from './checks/settings.ts';
+import * as tls from './checks/tls.ts';
+import type { HostFacts } from './facts.ts';
+import { stepsFor } from './remedies.ts';
+
+/**
+ * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
+ * - `cause`: etcd or its cluster does not work as it should.
+ * - `warning`: the fault does no harm yet.
+ */
+type Effect = 'start' | 'cause' | 'warning';
+
+/** The ids of the faults after which the member must join anew. */
+const IDENTITY = ['other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
+const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
+const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
+/** With these faults, the settings may not say where the data is, or the data cannot be judged. */
+const SETUP = ['binary-too-old', 'bad-setting'] as const;
+
+/** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
+const CHECKS = [
+  ['manifest-invalid', 'cause', settings.checkManifest],
+  ['manifest-doubled', 'cause', settings.checkDoubledManifest],
+  ['binary-too-old', 'start', settings.checkVersion],
+  ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
+  ['force-new-cluster', 'cause', settings.checkForcedCluster],
+  ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
+  ['permissions', 'start', machine.checkPermissions],
+  ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
+  ['database-locked', 'start', machine.checkLock],
+  ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
+  ['disk-read-only', 'start', machine.checkDisk],
+  ['disk-full', 'start', machine.checkFullDisk],
+  ['other-cluster', 'cause', membership.checkClusterId, ...SETUP],
+  ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
+  ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
+  ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
+  ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
+  ['certificate-expired', 'cause', tls.checkExpiry],
+  [
+    'certificate-mismatch',
+    'cause',
+    tls.checkCertificateMatch,
+    'bad-setting',
+    'tls-file',
+    'address-changed',
+    'certificate-expired',
+  ],
+  ['database-damaged', 'start', data.checkDatabase],
+  ['wal-damaged', 'start', data.checkWalDamage, 'database-damaged'],
+  ['data-incompatible', 'start', data.checkStartObstacle, ...DAMAGE],
+  ['diverged', 'cause', data.checkDivergence, ...IDENTITY, ...DAMAGE],
+  [
+    'manifest-moved',
+    'start',
+    settings.checkMovedManifest,
+    ...SETUP,
+    ...IDENTITY,
+    ...DAMAGE,
+    'nested-restore',
+    'diverged',
+  ],
+  ['peer-url-changed', 'cause', membership.checkPeerUrl, ...IDENTITY],
+  ['no-quorum', 'cause', membership.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
+  ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
+  ['slow-disk', 'cause', machine.checkSlowDisk],
+  ['killed', 'cause', data.checkKills],
+  ['peer-down', 'warning', membership.checkPeers, ...IDENTITY, ...CERTIFICATES, 'no-quorum'],
+  ['clock-skew', 'warning', membership.checkClocks],
+  ['certificate-expiring', 'warning', tls.checkComingExpiry, 'certificate-expired'],
+  ['near-quota', 'warning', data.checkQuota, 'nospace'],
+  ['low-disk', 'warning', machine.checkLowDisk, 'disk-full'],
+  ['learner', 'warning', membership.checkLearner, ...IDENTITY],
+] as const satisfies ReadonlyArray<readonly [string, Effect, HostCheck, ...string[]]>;
+
+/** The stable name of a cause or a warning. */
+export type CauseId = (typeof CHECKS)[number][0];
+export const CAUSE_IDS: readonly CauseId[] = CHECKS.map(([id]) => id);
+
+export interface Cause extends Omit<Fault, 'isWarning'> {
+  id: CauseId;
+}
+
+export interface Diagnosis {
+  /** `HEALTHY` needs a read through the quorum. `UNDECIDED` means that etcd does not serve, and no check shows why. */
+  verdict: 'HEALTHY' | 'CAUSE FOUND' | 'UNDECIDED';
+  /** In the order in which to remove them. */
+  causes: Cause[];
+  warnings: Cause[];
+  notChecked: Array<{ id: CauseId; reason: string }>;
+}
+
+export function diagnose(facts: HostFacts): Diagnosis {
+  const found: Omit<Diagnosis, 'verdict'> = { causes: [], warnings: [], notChecked: [] };
+  const { causes, warnings } = found;
+  const serves = facts.own.health?.isHealthy === true || facts.own.metrics?.hasLeader === true;
+  for (const [id, effect, check, ...explainers] of CHECKS) {
+    // A warning hides only other warnings.
+    const earlier = effect === 'warning' ? [...causes, ...warnings] : causes;
+    if (earlier.some((one) => (explainers as string[]).includes(one.id))) continue;
+    // Every other cause makes a probe fail, which then stops etcd.
+    if (id === 'killed' && causes.length > 0) continue;
+    const result = check(facts);
+    if (result && 'notChecked' in result) found.notChecked.push({ id, reason: result.notChecked });
+    else if (result) {
+      const { isWarning, ...fault } = result;
+      const isLatent = effect === 'start' && serves;
+      const summary = isLatent ? `etcd may fail at its next start: ${fault.summary}` : fault.summary;
+      (isWarning || isLatent || effect === 'warning' ? warnings : causes).push({
+        id,
+        ...fault,
+        summary,
+        steps: stepsFor(facts.host, fault.steps),
+      });
+    }
+    // Without a manifest, the other checks have no settings.
+    if (id === 'manifest-invalid' && result) break;
+  }
+  const verdict = causes.length > 0 ? 'CAUSE FOUND' : facts.own.health?.isHealthy ? 'HEALTHY' : 'UNDECIDED';
+  return { verdict, ...found };
+}
+
+/** Returns whether the causes show why etcd exits, so that its files need no full check. */
+export function explainsExit({ causes }: Diagnosis): boolean {
+  const others: readonly CauseId[] = ['manifest-invalid', 'tls-file', 'other-cluster', 'nested-restore'];
+  const endsStart = (id: CauseId): boolean =>
+    id !== 'manifest-moved' && CHECKS.some((row) => row[0] === id && row[1] === 'start');
+  return causes.some(({ id }) => others.includes(id) || endsStart(id));
+}

@@ -1,0 +1,257 @@
+/**
+ * Gathers the facts about a host once. Requests run in parallel, and only an answer leads to further requests, so
+ * silent peers cost one timeout. Nothing is written or locked.
+ */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDirectory, listNames } from '../../bytes/disk/directory.ts';
+import type { VerifyReport } from '../../check/report.ts';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
+import type { RevisionHash } from '../../store/mvcc/hash.ts';
+import type { MinorVersion } from '../../store/versions.ts';
+import { clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
+import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
+import { type LoggedRun, readRuns } from '../log.ts';
+import { initialMembersOf, settingList } from '../settings/launch.ts';
+import { type MachineFacts, readHostVersion, readMachine } from './machine.ts';
+import {
+  type Access,
+  askHash,
+  askHealth,
+  askMetrics,
+  askPeer,
+  type MemberMetrics,
+  type PeerAnswer,
+  type ProbeFailure,
+} from './probes.ts';
+import { type Denial, type DiskSpace, findDenials, readDiskSpace } from './storage.ts';
+
+/** Limit on the guessed URLs that are asked. */
+const CALLERS_MAX = 32;
+
+export interface Peer extends PeerAnswer {
+  /** Its entry in its own list of members. */
+  member?: Member | undefined;
+  /** Set only if a client URL of that entry has answered with the id of the entry. */
+  metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
+}
+
+/** A restored member that lies one directory below the data directory, and has never run. */
+export interface NestedMember {
+  memberDir: string;
+  revision: number;
+  /** Whether the member that etcd uses is missing, or was created after this one. */
+  isOlder: boolean;
+}
+
+export interface HostFacts {
+  host: Host;
+  nowMs: number;
+  version: MinorVersion | undefined;
+  pairs: PairFile[];
+  denials: Denial[];
+  disks: DiskSpace[];
+  data: MemberSummary;
+  nested: NestedMember | undefined;
+  /** Undefined for the files of another machine. No member is asked then. */
+  machine: MachineFacts | undefined;
+  isRunning: boolean;
+  /** The peer URLs of this member, from its data and from its settings. */
+  ownUrls: string[];
+  /** The peer URLs of all members that the data names. */
+  storedUrls: string[];
+  /** The answers of this member. */
+  own: {
+    peer?: PeerAnswer | undefined;
+    metrics?: MemberMetrics | undefined;
+    health?: Awaited<ReturnType<typeof askHealth>>;
+    /** The reason why there are no metrics. */
+    failure?: ProbeFailure | undefined;
+  };
+  /** The answers at all other known peer URLs. */
+  peers: Peer[];
+  /** The answers at the URLs under which the cluster knows this member. */
+  registered: PeerAnswer[];
+  runs: LoggedRun[];
+  /** Hashes at one revision, by member id. Absent if they were not compared. */
+  hashes?: Map<bigint, RevisionHash>;
+  /** The full check of the files. Absent if it was not needed. */
+  verify?: VerifyReport;
+}
+
+export interface GatherOptions {
+  /** Deadline of each request. */
+  timeoutMs: number;
+  /** Further peer URLs to ask. */
+  peerUrls?: readonly string[] | undefined;
+  signal: AbortSignal | undefined;
+}
+
+/** Returns the credentials for the peer ports and for the client ports. */
+export function accessOf(
+  pairs: readonly PairFile[],
+  options: GatherOptions,
+): Record<'peer' | 'client', Access> {
+  const clients = clientPairsOf(pairs, Date.now());
+  const own = pairs.find(({ role }) => role === 'peer client') ?? pairs.find(({ role }) => role === 'peer');
+  const authorities = own?.authorities?.certificates.length ? own.authorities : undefined;
+  // With one CA for both sides, a client's pair opens the peer port too.
+  const forPeers = [...new Set([...(own?.pem ? [own] : []), ...clients.slice(0, 2)])];
+  return {
+    peer: { ...options, pairs: forPeers, authorities },
+    client: { ...options, pairs: clients.slice(0, 3) },
+  };
+}
+
+export async function gatherFacts(host: Host, options: GatherOptions): Promise<HostFacts> {
+  const pairs = readPairFiles(host);
+  const paths = { memberDir: join(dataDirOf(host), MEMBER_DIRECTORY), walDir: hostWalDirOf(host) };
+  const data = readMemberSummary(paths);
+  const listed = data.schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+  const storedUrls = listed.length > 0 ? listed : listPastPeerUrls(paths);
+  const machine = host.root.isForeign ? undefined : await readMachine(host);
+  const stored = data.schema?.members.find(({ id }) => id === data.memberId)?.peerUrls ?? [];
+  const isAdvertised = host.settings.values.has('initial-advertise-peer-urls') || stored.length === 0;
+  const ownUrls = [
+    ...new Set([
+      ...stored,
+      ...(isAdvertised ? settingList(host.settings, 'initial-advertise-peer-urls') : []),
+    ]),
+  ];
+  const local = {
+    denials: findDenials(host, pairs),
+    disks: readDiskSpace(host),
+    nested: findNested(host, data),
+  };
+
+  const access = accessOf(pairs, options);
+  // Without the right to see the processes, only an answer shows that the listener is etcd.
+  const mayRun =
+    machine !== undefined &&
+    (machine.pid !== undefined || machine.portHolders.some(({ pid }) => pid === undefined));
+  const ownPeer = mayRun ? askOwnPeerPort(host, access.peer) : undefined;
+  const known = { host, data, ownUrls, storedUrls, callerUrls: machine?.callerUrls ?? [], ownPeer };
+  const [version, runs, own, { peers, registered }] = await Promise.all([
+    readHostVersion(host, options.timeoutMs),
+    readRuns(host, options.timeoutMs),
+    mayRun ? askOwn(host, access.client) : {},
+    machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
+  ]);
+  const answers: HostFacts['own'] = { ...own, peer: await ownPeer };
+  const isIdentified =
+    answers.metrics !== undefined && answers.metrics.id === (data.memberId ?? answers.metrics.id);
+  const isRunning = machine?.pid !== undefined || isIdentified;
+  return {
+    host,
+    nowMs: Date.now(),
+    version,
+    pairs,
+    ...local,
+    data,
+    machine,
+    isRunning,
+    ownUrls,
+    storedUrls,
+    own: isRunning ? answers : {},
+    peers,
+    registered,
+    runs,
+  };
+}
+
+function askOwnPeerPort({ settings }: Host, access: Access): Promise<PeerAnswer> {
+  const [url = ''] = settingList(settings, 'listen-peer-urls');
+  return askPeer(dialUrlOf(url), { ...access, authorities: undefined });
+}
+
+/** The port of the metrics answers even while the client port waits for a quorum. */
+async function askOwn({ settings }: Host, access: Access): Promise<HostFacts['own']> {
+  const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
+  const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
+  const [metrics, health] = await Promise.all([askMetrics(url, access), askHealth(url, access)]);
+  return 'hasLeader' in metrics ? { metrics, health } : { failure: metrics, health };
+}
+
+interface Known extends Pick<HostFacts, 'host' | 'data' | 'ownUrls' | 'storedUrls'> {
+  callerUrls: readonly string[];
+  ownPeer: Promise<PeerAnswer> | undefined;
+}
+
+async function askPeers(
+  { host, data, ownUrls, storedUrls, callerUrls, ownPeer }: Known,
+  access: ReturnType<typeof accessOf>,
+  givenUrls: readonly string[],
+): Promise<Pick<HostFacts, 'peers' | 'registered'>> {
+  const asked = new Map<string, Promise<Peer>>();
+  const ask = (url: string): Promise<Peer> =>
+    asked.get(url) ??
+    asked
+      .set(
+        url,
+        askPeer(url, access.peer).then((answer) =>
+          ownUrls.includes(url) ? answer : withMetrics(answer, access.client),
+        ),
+      )
+      .get(url)!;
+  const urlsOf = (members: readonly Member[] = []): string[] => members.flatMap(({ peerUrls }) => peerUrls);
+  const askListed = async (answer: PeerAnswer | undefined): Promise<unknown> =>
+    Promise.all(urlsOf(answer?.members).map(ask));
+  const initial = [...initialMembersOf(host.settings).values()].flat();
+  const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
+  const seeds = [...storedUrls, ...(isAlone ? initial : []), ...givenUrls];
+  const askCaller = async (url: string): Promise<unknown> => {
+    const answer = await askPeer(dialUrlOf(url), access.peer);
+    return urlsOf(answer.members).some((one) => ownUrls.includes(one)) && askListed(answer);
+  };
+  await Promise.all([
+    ...seeds.map((url) => ask(url).then(askListed)),
+    ...(isAlone ? callerUrls : [])
+      .filter((url) => !seeds.includes(url))
+      .slice(0, CALLERS_MAX)
+      .map(askCaller),
+    ownPeer?.then(askListed),
+  ]);
+  const all = await Promise.all(asked.values());
+  const isOwn = ({ url }: Peer): boolean => ownUrls.includes(url);
+  return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn) };
+}
+
+async function withMetrics(answer: PeerAnswer, access: Access): Promise<Peer> {
+  const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
+  const all = await Promise.all(
+    (member?.clientUrls ?? []).map(async (clientUrl) => ({
+      ...(await askMetrics(clientUrl, access)),
+      clientUrl,
+    })),
+  );
+  const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
+  return { ...answer, member, metrics };
+}
+
+/** Asks the members at these peer URLs for their hashes. A member that does not answer is left out. */
+export async function askHashes(
+  members: ReadonlyMap<bigint, string>,
+  point: { clusterId: bigint; revision: number },
+  access: Access,
+): Promise<Map<bigint, RevisionHash>> {
+  const hashes = await Promise.all(
+    [...members].map(async ([id, url]) => [id, await askHash(url, point, access)] as const),
+  );
+  return new Map(hashes.flatMap(([id, hash]) => (hash ? [[id, hash] as const] : [])));
+}
+
+function findNested(host: Host, data: MemberSummary): NestedMember | undefined {
+  const dataDir = dataDirOf(host);
+  if (data.accessError !== undefined || !isDirectory(dataDir)) return undefined;
+  const createdMs = (path: string): number => (isDirectory(path) ? statSync(path).birthtimeMs : Infinity);
+  const found = listNames(dataDir).flatMap((name) => {
+    const memberDir = join(dataDir, name, MEMBER_DIRECTORY);
+    if (!isDirectory(memberDir)) return [];
+    const { wal, revision = 0 } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+    const isOlder = data.wal === 'absent' || createdMs(memberDir) <= createdMs(hostWalDirOf(host));
+    return wal === 'unused' ? { memberDir, revision, isOlder } : [];
+  });
+  return found.sort((a, b) => b.revision - a.revision)[0];
+}

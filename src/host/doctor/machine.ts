@@ -1,0 +1,200 @@
+/** Facts about this machine: the process of etcd, the holders of its ports, the addresses, and the version of the program. */
+import { execFile } from 'node:child_process';
+import { createServer, isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { isFile } from '../../bytes/disk/directory.ts';
+import { lockHolderIn } from '../../bytes/disk/lock.ts';
+import { type FileIdentity, identityOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
+import { openFile, readAt } from '../../bytes/disk/source.ts';
+import { ToolError } from '../../errors.ts';
+import { addressOf } from '../../format/urls.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
+import { type MinorVersion, parseVersion } from '../../store/versions.ts';
+import { dataDirOf, type Host } from '../host.ts';
+import {
+  describeProcess,
+  hasMemberOpen,
+  listSockets,
+  readProcessFile,
+  type SocketEnd,
+  socketOwners,
+  type TcpSocket,
+} from '../processes.ts';
+import { readProcess } from '../readers/process.ts';
+import { Root } from '../root.ts';
+import { settingList } from '../settings/launch.ts';
+
+const LISTEN_FLAGS = [
+  'listen-peer-urls',
+  'listen-client-urls',
+  'listen-client-http-urls',
+  'listen-metrics-urls',
+] as const;
+const PROGRAM_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
+
+/** A process other than this etcd. */
+export interface Holder {
+  /** Undefined if the process is hidden from this one. */
+  pid: number | undefined;
+  description: string;
+  /** Whether it is itself a member of some cluster. */
+  isMember: boolean;
+}
+
+export interface MachineFacts {
+  /** The process of this etcd, if it is visible. */
+  pid: number | undefined;
+  /** The holders of etcd's ports, other than `pid`. */
+  portHolders: Array<Holder & { url: string }>;
+  /** The holder of the database's lock, other than `pid`. */
+  lockHolder: Holder | undefined;
+  /** Listen URLs whose address is on no interface. */
+  unboundUrls: string[];
+  addresses: string[];
+  /** Guessed peer URLs of the processes that are connected to the peer port. */
+  callerUrls: string[];
+}
+
+export const isUnspecified = (host: string): boolean => ['', '0.0.0.0', '::'].includes(host);
+
+function tcpEndOf(url: string): SocketEnd | undefined {
+  const address = addressOf(url);
+  return address.kind === 'tcp'
+    ? { ...address, host: address.host === 'localhost' ? '127.0.0.1' : address.host }
+    : undefined;
+}
+
+const overlaps = (a: SocketEnd, b: SocketEnd | undefined): boolean =>
+  a.port === b?.port && (a.host === b.host || isUnspecified(a.host) || isUnspecified(b.host));
+
+/** Returns undefined if the system does not list its sockets. */
+export async function readMachine(host: Host): Promise<MachineFacts | undefined> {
+  const sockets = listSockets();
+  if (!sockets) return undefined;
+  const owners = socketOwners();
+  const urls = LISTEN_FLAGS.flatMap((flag) => settingList(host.settings, flag));
+  const listeners = urls.flatMap((url) => {
+    const socket = sockets.find(({ isListening, local }) => isListening && overlaps(local, tcpEndOf(url)));
+    return socket ? { url, pid: owners.get(socket.inode) } : [];
+  });
+  const database = identityIfVisible(memberDatabaseOf(join(dataDirOf(host), 'member')));
+  const writers = database ? writersOf(database) : [];
+  // etcd listens before it opens its database, and keeps running if that is deleted.
+  const pid = listeners
+    .map((one) => one.pid)
+    .find((one) => one !== undefined && (writers.includes(one) || usesDataDir(one, host)));
+  const locker = database && lockHolderIn(readProcessFile('/proc/locks') ?? '', database);
+  const lockPid =
+    locker === undefined
+      ? undefined
+      : readProcessFile(`/proc/${locker}/comm`)
+        ? Number(locker)
+        : writers.find((one) => one !== pid);
+  const isBound = await Promise.all(urls.map(canBind));
+  return {
+    pid,
+    portHolders: listeners
+      .filter((one) => pid === undefined || one.pid !== pid)
+      .map((one) => ({ ...one, ...holderOf(one.pid) })),
+    lockHolder:
+      locker === undefined || (pid !== undefined && lockPid === pid) ? undefined : holderOf(lockPid),
+    unboundUrls: urls.filter((_, at) => !isBound[at]),
+    addresses: Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)),
+    callerUrls: callersOf(host, { sockets, owners }),
+  };
+}
+
+function identityIfVisible(path: string): FileIdentity | undefined {
+  try {
+    return identityOf(path);
+  } catch {
+    return undefined;
+  }
+}
+
+function usesDataDir(pid: number, host: Host): boolean {
+  try {
+    const running = readProcess(new Root(), pid);
+    const [own, other] = [host, running].map((one) => one && identityIfVisible(dataDirOf(one)));
+    return own && other
+      ? own.dev === other.dev && own.ino === other.ino
+      : running !== undefined && dataDirOf(running) === dataDirOf(host);
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
+}
+
+function holderOf(pid: number | undefined): Holder {
+  const isMember =
+    pid !== undefined &&
+    hasMemberOpen(pid) &&
+    (readProcessFile(`/proc/${pid}/maps`) ?? '').includes('/snap/db');
+  return { pid, description: describeProcess(pid), isMember };
+}
+
+/** Binds any free port of the address. Only the kernel knows all addresses that count as local. */
+function canBind(url: string): Promise<boolean> {
+  const host = tcpEndOf(url)?.host ?? '';
+  if (isIP(host) === 0 || isUnspecified(host)) return Promise.resolve(true);
+  return new Promise((resolve) => {
+    const server = createServer().listen({ host, port: 0 }, () => server.close(() => resolve(true)));
+    server.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRNOTAVAIL'));
+  });
+}
+
+/**
+ * A member that has lost its data may know no peer, but its former peers keep calling it. A remote caller is assumed
+ * to use the same port. For a local one, its listening ports are known.
+ */
+function callersOf(
+  host: Host,
+  { sockets, owners }: { sockets: TcpSocket[]; owners: Map<string, number> },
+): string[] {
+  const urls = settingList(host.settings, 'listen-peer-urls').flatMap((url) => {
+    const own = tcpEndOf(url);
+    const inbound = sockets.filter(({ isListening, local }) => !isListening && overlaps(local, own));
+    const ends = inbound.flatMap(({ remote }) => {
+      const far = sockets.find(({ local }) => local.host === remote.host && local.port === remote.port);
+      if (!far) return { host: remote.host, port: own!.port };
+      const pid = owners.get(far.inode);
+      return sockets
+        .filter(
+          (one) =>
+            pid !== undefined && one.isListening && owners.get(one.inode) === pid && hasMemberOpen(pid),
+        )
+        .map(({ local }) => local);
+    });
+    return ends.map(
+      (end) => `${url.split(':')[0]}://${isIP(end.host) === 6 ? `[${end.host}]` : end.host}:${end.port}`,
+    );
+  });
+  return [...new Set(urls)];
+}
+
+/** Returns the version of the image, or runs `etcd --version`. The program of another machine is not run. */
+export async function readHostVersion(
+  { version, root }: Host,
+  timeoutMs: number,
+): Promise<MinorVersion | undefined> {
+  if (!version || !('program' in version)) return version;
+  const paths = version.program.includes('/')
+    ? [version.program]
+    : PROGRAM_DIRECTORIES.map((one) => join(one, version.program));
+  const program = paths.flatMap((path) => [root.resolve(path), join(root.path, path)]).find(isFile);
+  // Kubespray's wrapper for Docker would start a member.
+  if (program === undefined || root.isForeign || startsContainer(program)) return undefined;
+  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: { PATH: process.env['PATH'] } } as const;
+  const text = await new Promise<string>((resolve) =>
+    execFile(program, ['--version'], limits, (_, stdout) => resolve(stdout)),
+  );
+  return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
+}
+
+/** Returns whether a program is a script that starts a container. */
+function startsContainer(program: string): boolean {
+  using source = openFile(program);
+  const head = Buffer.from(readAt(source, 0, Math.min(source.size, 4096))).toString();
+  return head.startsWith('#!') && /\b(?:docker|podman|nerdctl|ctr)\b/.test(head);
+}

@@ -1,0 +1,248 @@
+/**
+ * Asks members over HTTP. These paths need no user and work without a quorum, unlike most calls of the gRPC API. Each
+ * request has its own connection and deadline, and changes nothing.
+ */
+import { type IncomingMessage, request as requestHttp } from 'node:http';
+import { request as requestHttps } from 'node:https';
+import { TLSSocket } from 'node:tls';
+import { onDispose } from '../../bytes/closing.ts';
+import { GO_TRUST } from '../../client/channel.ts';
+import { ToolError } from '../../errors.ts';
+import { formatId, parseId } from '../../format/ids.ts';
+import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
+import { decodeMember, type Member } from '../../format/proto/member-json.ts';
+import { addressOf } from '../../format/urls.ts';
+import type { RevisionHash } from '../../store/mvcc/hash.ts';
+import type { CertificateFile, PairFile } from '../certificates.ts';
+
+const BODY_BYTES_MAX = 32 << 20;
+/** etcd logs a warning for a sync that takes a second. The next bucket of its histogram ends here. */
+const SLOW_SYNC_BUCKET = '1.024';
+
+export interface Access {
+  /** The pairs to log in with. The next one is tried if the server rejects one. */
+  pairs: readonly PairFile[];
+  /** The CAs to check the server with. Without them, any server is trusted. */
+  authorities?: CertificateFile | undefined;
+  timeoutMs: number;
+  signal: AbortSignal | undefined;
+}
+
+interface Answer {
+  body: string;
+  clusterId: string | undefined;
+  /** Node's code for the fault of the server's certificate, such as `CERT_HAS_EXPIRED`. */
+  distrust: string | undefined;
+}
+
+/** `rejected` means that a server is there, and has ended the TLS handshake or the connection. */
+export interface ProbeFailure {
+  kind: 'silent' | 'rejected';
+  reason: string;
+  /** Whether the server has sent a TLS alert about our certificate. */
+  isAboutCertificate: boolean;
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'connection refused',
+  EHOSTUNREACH: 'no route to the host',
+  ENETUNREACH: 'no route to the network',
+  ENOTFOUND: 'unknown host name',
+  EAI_AGAIN: 'the host name cannot be resolved',
+  ABORT_ERR: 'no answer in time',
+  ETIMEDOUT: 'no answer in time',
+  ENOENT: 'no such socket',
+};
+
+interface Question {
+  path: string;
+  body?: string;
+  headers?: Record<string, string>;
+}
+
+async function askOnce(
+  url: string,
+  question: Question,
+  pair: PairFile | undefined,
+  access: Access,
+): Promise<Answer> {
+  const address = addressOf(url);
+  const { authorities, signal, timeoutMs } = access;
+  // Node 20 can collect an `AbortSignal.timeout` inside `AbortSignal.any` before it fires.
+  const deadline = new AbortController();
+  const abort = (): void => deadline.abort();
+  const timer = setTimeout(abort, signal?.aborted ? 0 : timeoutMs);
+  signal?.addEventListener('abort', abort);
+  using _ = onDispose(() => {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', abort);
+  });
+  const options = {
+    ...(address.kind === 'tcp' ? { host: address.host, port: address.port } : { socketPath: address.path }),
+    path: question.path,
+    headers: { ...question.headers, 'content-length': Buffer.byteLength(question.body ?? '') },
+    agent: false,
+    signal: deadline.signal,
+  };
+  // An untrusted answer still shows that the member runs, and what is wrong with its certificate.
+  const tls = {
+    ...GO_TRUST,
+    ...pair?.pem,
+    ca: authorities?.certificates.map(String),
+    rejectUnauthorized: false,
+  };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const sent = address.isSecure
+      ? requestHttps({ ...options, ...tls }, resolve)
+      : requestHttp(options, resolve);
+    sent.on('error', reject).end(question.body);
+  });
+  const { authorizationError } = response.socket instanceof TLSSocket ? response.socket : {};
+  let body = '';
+  for await (const chunk of response.setEncoding('utf8')) if ((body += chunk).length > BODY_BYTES_MAX) break;
+  const clusterId = response.headers['x-etcd-cluster-id'] as string | undefined;
+  return {
+    body,
+    clusterId,
+    distrust: authorities && authorizationError ? String(authorizationError) : undefined,
+  };
+}
+
+/** Returns the answer, and the rejection of the first pair if a later one was needed. */
+async function ask(
+  url: string,
+  question: Question,
+  access: Access,
+): Promise<{ answer?: Answer; failure?: ProbeFailure }> {
+  let failure: ProbeFailure | undefined;
+  for (const pair of access.pairs.length > 0 && addressOf(url).isSecure ? access.pairs : [undefined]) {
+    try {
+      return { answer: await askOnce(url, question, pair, access), ...(failure && { failure }) };
+    } catch (error) {
+      const { code = '', message } = error as NodeJS.ErrnoException;
+      const alert = /alert ([a-z ]+)/.exec(message)?.[1];
+      const reason =
+        REASONS[code] ??
+        (alert
+          ? `TLS alert ${alert}`
+          : code === 'EPROTO'
+            ? 'it does not speak TLS'
+            : 'it closes the connection');
+      const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert ?? '');
+      failure ??= { kind: code in REASONS ? 'silent' : 'rejected', reason, isAboutCertificate };
+      if (code in REASONS) break;
+    }
+  }
+  return { failure: failure! };
+}
+
+/** The answers of a peer port. */
+export interface PeerAnswer {
+  url: string;
+  /** The failure of the first key pair. Another pair may still have got an answer. */
+  failure?: ProbeFailure | undefined;
+  distrust?: string | undefined;
+  clusterId?: bigint | undefined;
+  members?: Member[];
+  /** The least time by which its clock is ahead of this one, or behind it if negative. */
+  skewMs?: number | undefined;
+}
+
+export async function askPeer(url: string, access: Access): Promise<PeerAnswer> {
+  const sentMs = Date.now();
+  const clock = ask(url, { path: '/raft/probing' }, access).then(({ answer }) => {
+    const timeMs = Date.parse(/"Now":"([^"]+)"/.exec(answer?.body ?? '')?.[1] ?? '');
+    return Number.isNaN(timeMs)
+      ? undefined
+      : Math.max(0, timeMs - Date.now()) || Math.min(0, timeMs - sentMs);
+  });
+  const [{ answer, failure }, skewMs] = await Promise.all([ask(url, { path: '/members' }, access), clock]);
+  if (!answer) return { url, failure };
+  const [members, clusterId] = [membersIn(answer.body), parseId(answer.clusterId ?? '')];
+  if (members && clusterId !== undefined)
+    return { url, failure, distrust: answer.distrust, clusterId, members, skewMs };
+  return {
+    url,
+    failure: { kind: 'silent', reason: 'it is not the peer port of a member', isAboutCertificate: false },
+  };
+}
+
+function membersIn(body: string): Member[] | undefined {
+  try {
+    const list = parseJson(body);
+    return Array.isArray(list) ? list.map((one) => decodeMember(Buffer.from(stringifyJson(one)))) : undefined;
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
+}
+
+/** Facts from the metrics of a member. */
+export interface MemberMetrics {
+  id: bigint | undefined;
+  hasLeader: boolean;
+  revision: number;
+  /** 0 if the member has not compacted since its start. */
+  compactRevision: number;
+  sizeBytes: number;
+  quotaBytes: number;
+  /** Number of syncs of the WAL since the start, and of those that took more than a second. */
+  syncCount: number;
+  slowSyncCount: number;
+}
+
+export async function askMetrics(url: string, access: Access): Promise<MemberMetrics | ProbeFailure> {
+  const { answer, failure } = await ask(url, { path: '/metrics' }, access);
+  if (!answer) return failure!;
+  const rows = new Map(
+    Array.from(answer.body.matchAll(/^etcd_(\S+) (\S+)$/gm), ([, name, value]) => [name!, Number(value)]),
+  );
+  const valueOf = (name: string): number => rows.get(name) ?? 0;
+  if (!rows.has('server_has_leader'))
+    return { kind: 'silent', reason: 'it has no metrics of etcd', isAboutCertificate: false };
+  const syncCount = valueOf('disk_wal_fsync_duration_seconds_count');
+  return {
+    id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
+    hasLeader: valueOf('server_has_leader') === 1,
+    revision: valueOf('debugging_mvcc_current_revision'),
+    compactRevision: valueOf('debugging_mvcc_compact_revision'),
+    sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),
+    quotaBytes: valueOf('server_quota_backend_bytes'),
+    syncCount,
+    slowSyncCount: syncCount - valueOf(`disk_wal_fsync_duration_seconds_bucket{le="${SLOW_SYNC_BUCKET}"}`),
+  };
+}
+
+/** Returns whether a read through the quorum works and no alarm is active, with etcd's reason if not. */
+export async function askHealth(
+  url: string,
+  access: Access,
+): Promise<{ isHealthy: boolean; reason: string } | undefined> {
+  const body = (await ask(url, { path: '/health' }, access)).answer?.body ?? '';
+  const health = /"health":\s*"(\w+)"/.exec(body)?.[1];
+  return health === undefined
+    ? undefined
+    : { isHealthy: health === 'true', reason: /"reason":"([^"]*)"/.exec(body)?.[1] ?? '' };
+}
+
+/** Returns the hash of the keys up to a revision, as the members ask each other for it. */
+export async function askHash(
+  url: string,
+  { clusterId, revision }: { clusterId: bigint; revision: number },
+  access: Access,
+): Promise<RevisionHash | undefined> {
+  const headers = { 'x-etcd-cluster-id': formatId(clusterId) };
+  const { answer } = await ask(
+    url,
+    { path: '/members/hashkv', body: JSON.stringify({ revision }), headers },
+    access,
+  );
+  const numberOf = (name: string): number =>
+    Number(new RegExp(`"${name}":\\s*(-?\\d+)`).exec(answer?.body ?? '')?.[1]);
+  if (answer?.distrust !== undefined || Number.isNaN(numberOf('hash'))) return undefined;
+  return {
+    hash: numberOf('hash'),
+    hashRevision: revision,
+    compactRevision: numberOf('compact_revision') || -1,
+  };
+}

@@ -1,0 +1,252 @@
+/**
+ * Builds the steps of a remedy from the values of the host. No step deletes data. No step starts an etcd that would
+ * found a new cluster.
+ */
+import { dirname, join } from 'node:path';
+import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import { formatId } from '../../format/ids.ts';
+import { editCommands, type SettingChanges } from '../edit.ts';
+import { dataDirOf, type Host, isRancher, settingPath } from '../host.ts';
+import type { ServeFlag } from '../settings/flags.ts';
+import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
+import {
+  type ClusterView,
+  endpointsOfOthers,
+  hasStarted,
+  nameOfMember,
+  obstacleToReplacing,
+  ownNameOf,
+} from './cluster.ts';
+import type { HostFacts } from './facts.ts';
+
+export interface RemedyStep {
+  text: string;
+  /** Shell commands. If there are none, the operator must do the step by hand. */
+  commands: string[];
+}
+
+export const step = (text: string, ...commands: string[]): RemedyStep => ({ text, commands });
+
+/** Returns the flags with which another command finds this host. */
+function hostFlags({ root, kind }: Host): string {
+  return `${root.path === '/' ? '' : ` --root ${pathArgument(root.path)}`}${kind === 'process' ? ' --installation process' : ''}`;
+}
+
+export const doctorCommand = ({ host }: HostFacts): string => `etcdkit doctor${hostFlags(host)}`;
+
+/** Returns the start of a `ctl` command for these endpoints, or else for this member. */
+export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = []): string {
+  const asked = endpoints.length === 0 ? '' : ` --endpoints ${argument(endpoints.join(','))}`;
+  return `etcdkit ctl --host${hostFlags(host)}${asked}`;
+}
+
+/** Returns the step without which `ctl` is not allowed to change a cluster with authentication. */
+export function loginSteps({ data }: HostFacts): RemedyStep[] {
+  return data.schema?.isAuthEnabled
+    ? [step('The cluster has users. Export ETCDCTL_USER=root and ETCDCTL_PASSWORD.')]
+    : [];
+}
+
+export function stopSteps({ host: { service }, machine }: HostFacts): RemedyStep[] {
+  if (service) return service.stop.length === 0 ? [] : [step('Stop etcd', ...service.stop)];
+  return [
+    step(
+      `Stop etcd${machine?.pid === undefined ? '' : `, process ${machine.pid},`} through the program that started it.`,
+    ),
+  ];
+}
+
+const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
+  service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
+
+/** Returns whether the next start would make a new cluster, or drop the other members of this one. */
+export function wouldFoundCluster({ host: { settings }, data }: HostFacts): boolean {
+  const isNew = data.wal === 'absent' && settingText(settings, 'initial-cluster-state') === 'new';
+  return isNew || isSwitchedOn(settings, 'force-new-cluster');
+}
+
+export function startSteps(facts: HostFacts): RemedyStep[] {
+  if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
+  if (facts.data.wal !== 'absent') return [step('Do not start etcd while force-new-cluster is set.')];
+  const start = facts.host.service?.start.join('; ') ?? 'its usual command';
+  return [
+    step(
+      `Do not start etcd yet: it has no WAL, so it would found a new cluster. If it had peers, run ${doctorCommand(facts)} --peer with the peer URL of one. If all data is lost, follow docs/recovery/all-members-gone.md. Only for a new, empty cluster, run: ${start}`,
+    ),
+  ];
+}
+
+/** Turns the commands that would act on this machine into text, if the files are those of another one. */
+export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
+  if (!root.isForeign) return steps;
+  return steps.map(({ text, commands }) => {
+    const remote = commands.filter((command) => !command.includes(root.path));
+    if (remote.length === 0) return { text, commands };
+    return {
+      text: `${text}, on that host with: ${remote.join('; ')}`,
+      commands: commands.filter((one) => !remote.includes(one)),
+    };
+  });
+}
+
+/** Returns the steps that make etcd try again. A service that has failed too often, and the kubelet, wait otherwise. */
+export function restartSteps(facts: HostFacts): RemedyStep[] {
+  const { service } = facts.host;
+  if (!service || wouldFoundCluster(facts)) return startSteps(facts);
+  return [step('Start etcd again', ...service.stop, ...service.start)];
+}
+
+/** Returns the place where the operator changes a setting. */
+export function settingsPlace(host: Host): string {
+  if (isRancher(host)) return `etcd-arg in ${host.root.resolve(`/etc/rancher/${host.kind}/config.yaml`)}`;
+  const files = host.service?.files.map(({ path }) => path).join(' or ');
+  return host.settings.file ?? files ?? 'the command that starts etcd';
+}
+
+/**
+ * Stops etcd, changes its settings, and continues with `then`. If no command can make the change, the steps end
+ * there, so that nothing starts etcd with its old settings.
+ */
+export function changeSteps(
+  facts: HostFacts,
+  { text, changes }: { text: string; changes: SettingChanges },
+  then: RemedyStep[],
+): RemedyStep[] {
+  const { host } = facts;
+  const commands = editCommands(host, changes);
+  if (commands)
+    return [...stopSteps(facts), ...(commands.length > 0 ? [step(text, ...commands)] : []), ...then];
+  const wanted = [...changes].map(([name, value]) =>
+    value === undefined ? `remove ${name}` : `set ${name} to ${value}`,
+  );
+  const place =
+    host.service?.files[0]?.form === 'manifest' && !host.settings.file
+      ? host.service.files[0].stoppedPath
+      : settingsPlace(host);
+  return [
+    ...stopSteps(facts),
+    step(`In ${place}, ${wanted.join(', and ')}.`),
+    step('Show the remaining steps', doctorCommand(facts)),
+  ];
+}
+
+/** Returns a suffix that makes the name of a directory unique. */
+const suffixOf = ({ nowMs }: HostFacts): string =>
+  `.old-${new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}`;
+
+/** Renames the data within its file system. etcd ignores other names in its data directory. */
+export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
+  const { host, data } = facts;
+  const [member, walDir] = [join(dataDirOf(host), 'member'), settingPath(host, 'wal-dir')];
+  const hasOwnWal = walDir !== undefined && !walDir.startsWith(`${member}/`) && data.wal !== 'absent';
+  const move = (path: string): string => `mv ${pathArgument(path)} ${pathArgument(path + suffixOf(facts))}`;
+  // A member that crash-loops can create its directory at any time.
+  const moveMember = data.schema ? move(member) : `test ! -e ${pathArgument(member)} || ${move(member)}`;
+  return [step('Move the old data aside', moveMember, ...(hasOwnWal ? [move(walDir)] : []))];
+}
+
+/** Returns the command that waits until the learner at this member's URL has caught up, and promotes it. */
+export function promoteCommand(ctl: string, url: string): string {
+  const id = `$(${ctl} member list | grep -F ${argument(url)} | cut -d, -f1)`;
+  return `until ${ctl} member promote "${id}"; do sleep 2; done`;
+}
+
+/** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */
+export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] {
+  const obstacle = obstacleToReplacing(cluster);
+  if (obstacle !== undefined) {
+    return [
+      step(`Keep the files of this member: ${obstacle}. Run etcdkit doctor on the other hosts.`),
+      step('When the others have a leader, check again', doctorCommand(facts)),
+      step('If they are lost for good, follow docs/recovery/quorum-lost.md.'),
+    ];
+  }
+  return isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
+}
+
+function rancherSteps(facts: HostFacts): RemedyStep[] {
+  const directory = dirname(dataDirOf(facts.host));
+  return [
+    ...stopSteps(facts),
+    step(
+      `On another server, remove this one: kubectl delete node ${ownNameOf(facts).replace(/-[\da-f]{8}$/, '')}`,
+    ),
+    step(
+      `In the configuration of ${facts.host.kind}, set server to the URL of another server, and remove cluster-init.`,
+    ),
+    step(
+      'Move the old data aside',
+      `mv ${pathArgument(directory)} ${pathArgument(directory + suffixOf(facts))}`,
+    ),
+    plainStartStep(facts),
+  ];
+}
+
+/** The settings change before the data moves. The first node of kubeadm would otherwise found a cluster at any start. */
+function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
+  const { settings } = facts.host;
+  const name = ownNameOf(facts);
+  const isAdvertised = settings.values.has('initial-advertise-peer-urls');
+  const urls = isAdvertised
+    ? settingList(settings, 'initial-advertise-peer-urls')
+    : (cluster.own?.peerUrls ?? facts.ownUrls);
+  const { own } = cluster;
+  const isWaiting =
+    own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
+  const others = cluster.members.filter((one) => one !== own);
+  if (others.some((one) => one.name === name))
+    return [
+      step(
+        `The cluster has another member named ${name}. Give this one its own name in ${settingsPlace(facts.host)}.`,
+      ),
+    ];
+  const listed = [
+    ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
+    ...urls.map((url) => `${name}=${url}`),
+  ];
+  const changes = new Map<ServeFlag, string | undefined>([
+    ['initial-cluster-state', 'existing'],
+    ['initial-advertise-peer-urls', urls.join(',')],
+    ['force-new-cluster', undefined],
+  ]);
+  const sorted = (items: readonly string[]): string => items.toSorted().join(',');
+  if (sorted(settingList(settings, 'initial-cluster')) !== sorted(listed))
+    changes.set('initial-cluster', sorted(listed));
+  if (!settings.values.has('force-new-cluster')) changes.delete('force-new-cluster');
+
+  const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
+  // By default, a cluster admits one learner at a time.
+  const isLearner = isWaiting ? own.isLearner : others.every((one) => !one.isLearner);
+  const add = `${ctl} member add ${argument(name)} --peer-urls ${argument(urls.join(','))}${isLearner ? ' --learner' : ''}`;
+  const register = [
+    ...(own && !isWaiting ? [`${ctl} member remove ${formatId(own.id)}`] : []),
+    ...(isWaiting ? [] : [add]),
+  ];
+  return [
+    ...loginSteps(facts),
+    ...changeSteps(facts, { text: 'Make it join the cluster at its next start', changes }, [
+      ...(register.length > 0 ? [step('Register it as a new member', ...register)] : []),
+      ...moveAsideSteps(facts),
+      plainStartStep(facts),
+      ...(isLearner ? [step('Give it a vote once it has caught up', promoteCommand(ctl, urls[0]!))] : []),
+    ]),
+  ];
+}
+
+/** Returns the steps that save what is left of the only copy of the data. */
+export function recoverSteps(facts: HostFacts): RemedyStep[] {
+  const dataDir = pathArgument(dataDirOf(facts.host));
+  const walDir = settingPath(facts.host, 'wal-dir');
+  const flags = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
+  return [
+    ...stopSteps(facts),
+    step(
+      'Save what is left. Add any backups to the command',
+      `etcdkit recover ${dataDir}${flags} -o rescued.db`,
+    ),
+    step(
+      'Restore it. The output has the remaining steps',
+      `etcdkit restore rescued.db --all-members out --old-data-dir ${dataDir}${hostFlags(facts.host)}`,
+    ),
+  ];
+}

@@ -1,0 +1,132 @@
+/** Facts about the files of a member that do not depend on their content: permissions and free space. */
+import { spawnSync } from 'node:child_process';
+import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { isDirectory, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
+import type { PairFile } from '../certificates.ts';
+import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
+import type { Account } from '../root.ts';
+
+const BITS = { r: 4, w: 2, x: 1 } as const;
+type Permission = keyof typeof BITS;
+
+export interface Denial {
+  path: string;
+  /** The part of the tree that needs the permission. `parent` is a directory on the way to one of the others. */
+  part: 'data' | 'file' | 'parent';
+  permission: Permission;
+  /** Such as `0:0 with mode 700`. */
+  owner: string;
+}
+
+function statIfVisible(path: string): Stats | undefined {
+  try {
+    return statSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the files that etcd's user cannot use. Files that this process cannot see are skipped. */
+export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
+  const { account, view, settings } = host;
+  if (!account || account.uid === 0) return [];
+  const [dataDir, walDir] = [dataDirOf(host), hostWalDirOf(host)];
+  const directories = [dataDir, join(dataDir, 'member'), join(dataDir, 'member', 'snap'), walDir];
+  const own = pairs.filter(({ role }) => role !== 'API server' && role !== 'operator');
+  const files = [
+    ...own.flatMap((one) => [one.path, one.keyPath, one.authorities?.path]),
+    settings.file,
+  ].flatMap((one) => one ?? []);
+  // The kubelet mounts a volume as root, so the directories above it do not matter.
+  const tops = [view.root.path, ...view.mounts.map(({ outside }) => dirname(view.root.resolve(outside)))];
+  const parentsOf = (path: string): string[] =>
+    tops.includes(dirname(path)) || path === dirname(path)
+      ? []
+      : [...parentsOf(dirname(path)), dirname(path)];
+  const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
+    [
+      'parent',
+      ['x'],
+      [dataDir, walDir, ...files].flatMap(parentsOf).filter((path) => !directories.includes(path)),
+    ],
+    ['data', ['r', 'w', 'x'], directories],
+    ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
+    ['file', ['r'], files],
+  ];
+  return needs.flatMap(([part, permissions, paths]) =>
+    [...new Set(paths)].flatMap((path) => {
+      const stat = statIfVisible(path);
+      const permission =
+        stat &&
+        permissions.find((one) => !isGranted(stat, account, one) && !isGrantedByAcl(path, account, one));
+      return permission
+        ? {
+            path,
+            part,
+            permission,
+            owner: `${stat.uid}:${stat.gid} with mode ${(stat.mode & 0o777).toString(8)}`,
+          }
+        : [];
+    }),
+  );
+}
+
+function segmentsIn(walDir: string): string[] {
+  const names =
+    isDirectory(walDir) && accessError(walDir, constants.R_OK) === undefined ? listNames(walDir) : [];
+  return names.filter((name) => name.endsWith('.wal')).map((name) => join(walDir, name));
+}
+
+function isGranted({ uid, gid, mode }: Stats, account: Account, permission: Permission): boolean {
+  const shift = uid === account.uid ? 6 : account.gids.includes(gid) ? 3 : 0;
+  return ((mode >> shift) & BITS[permission]) !== 0;
+}
+
+/** Node cannot read an ACL, so root asks the kernel as etcd's user. */
+function isGrantedByAcl(path: string, { uid, gids: [gid] }: Account, permission: Permission): boolean {
+  if (process.getuid?.() !== 0) return false;
+  return (
+    spawnSync('test', [`-${permission}`, `./${basename(path)}`], { cwd: dirname(path), uid, gid }).status ===
+    0
+  );
+}
+
+/** Returns the code of the error, or undefined if this process has the access. */
+function accessError(path: string, mode: number): string | undefined {
+  try {
+    accessSync(path, mode);
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code;
+  }
+}
+
+export interface DiskSpace {
+  /** A directory of etcd on the file system. */
+  path: string;
+  holdsWal: boolean;
+  /** Bytes that etcd's user may still write. It is 0 if no inode is left. */
+  freeBytes: number;
+  sizeBytes: number;
+  isReadOnly: boolean;
+}
+
+/** Returns the space for the WAL, and for the database. */
+export function readDiskSpace(host: Host): DiskSpace[] {
+  return [hostWalDirOf(host), dataDirOf(host)].flatMap((directory, at) => {
+    if (accessError(directory, constants.F_OK) === 'EACCES') return [];
+    const path = nearestExisting(directory);
+    const { bavail, bfree, bsize, blocks, files, ffree } = statfsSync(path);
+    // Some blocks are reserved for root.
+    const freeBlocks = (host.account?.uid ?? 0) === 0 ? bfree : bavail;
+    const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
+    return {
+      path,
+      holdsWal: at === 0,
+      freeBytes: files > 0 && ffree === 0 ? 0 : freeBlocks * bsize,
+      sizeBytes: blocks * bsize,
+      isReadOnly,
+    };
+  });
+}

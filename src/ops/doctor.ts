@@ -1,0 +1,173 @@
+/**
+ * `doctor`: explains why the etcd of this host is down. It gathers the facts once and runs the table of checks. Only
+ * if etcd is down and nothing explains that, it verifies the files and runs the table again. It changes nothing.
+ */
+import { setMaxListeners } from 'node:events';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { verify } from '../check/verify.ts';
+import { ToolError } from '../errors.ts';
+import { formatId } from '../format/ids.ts';
+import { dialUrlOf } from '../host/certificates.ts';
+import { hasAlarm } from '../host/doctor/checks/data.ts';
+import { membersOf, ownClusterOf, ownIdOf, ownNameOf } from '../host/doctor/cluster.ts';
+import { diagnose, type Diagnosis, explainsExit } from '../host/doctor/diagnosis.ts';
+import {
+  accessOf,
+  askHashes,
+  gatherFacts,
+  type GatherOptions,
+  type HostFacts,
+} from '../host/doctor/facts.ts';
+import { doctorCommand, type RemedyStep, startSteps, step } from '../host/doctor/remedies.ts';
+import { findHost, type HostOptions } from '../host/find.ts';
+import { dataDirOf, type HostKind, settingPath } from '../host/host.ts';
+import { settingList } from '../host/settings/launch.ts';
+import type { Context } from '../input/context.ts';
+import { openInput } from '../input/input.ts';
+import type { RevisionHash } from '../store/mvcc/hash.ts';
+import { formatMinor } from '../store/versions.ts';
+import { hashOpened } from './inspect/hashkv.ts';
+
+const TIMEOUT_MS = 2000;
+/** A member reads its whole database for a hash. Without an alarm, only a small one is asked for it. */
+const HASHED_BYTES_MAX = 256 << 20;
+/** Time for the hash of a large database, while the alarm CORRUPT blocks the cluster anyway. */
+const ALARM_HASH_TIMEOUT_MS = 60_000;
+
+export interface DoctorOptions extends HostOptions {
+  /** Deadline of each request to a member, in milliseconds. Defaults to 2 s. */
+  timeoutMs?: number | undefined;
+  /** Peer URLs to ask besides those in the data and the settings. */
+  peerUrls?: readonly string[] | undefined;
+}
+
+export interface DoctorReport extends Diagnosis {
+  host: { kind: HostKind; source: string; dataDir: string; name: string; version: string | undefined };
+  /** Undefined if the files are those of another machine. */
+  isRunning: boolean | undefined;
+  /** Ids in hex. Each is undefined if it is unknown. */
+  memberId: string | undefined;
+  clusterId: string | undefined;
+  /** Number of members, or 0 if it is unknown. */
+  memberCount: number;
+  /** Set for the verdict `UNDECIDED`: what is known, the last error of the log, and what to do next. */
+  undecided?: { facts: string[]; lastError: string | undefined; steps: RemedyStep[] };
+}
+
+/** Diagnoses the host. Throws `host.none`, `host.several`, and `io.` errors for settings that it may not read. */
+export async function diagnoseHost(options: DoctorOptions, context: Context): Promise<DoctorReport> {
+  const host = findHost(options);
+  const gathering = {
+    timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
+    peerUrls: options.peerUrls,
+    signal: context.signal,
+  };
+  if (context.signal) setMaxListeners(0, context.signal);
+  const facts = await gatherFacts(host, gathering);
+  const hasData = facts.data.wal !== 'absent' || (facts.data.schema?.consistentIndex ?? 0) > 0;
+  if (!facts.isRunning && hasData && !explainsExit(diagnose(facts))) {
+    const { signal, progress } = context;
+    facts.verify = await verify(dataDirOf(host), {
+      walDir: settingPath(host, 'wal-dir'),
+      signal,
+      progress: progress?.('verifying'),
+    });
+  }
+  if (!explainsExit(diagnose(facts))) await addHashes(facts, gathering, context);
+  // An interruption makes every request fail.
+  new Pacer({ signal: context.signal }).check();
+  return reportOf(facts, diagnose(facts));
+}
+
+/** Compares the members at a revision that all have reached. A difference counts only if it shows twice. */
+async function addHashes(facts: HostFacts, options: GatherOptions, context: Context): Promise<void> {
+  const [cluster, ownId, isAlarmed] = [ownClusterOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
+  const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX;
+  if (!cluster || ownId === undefined || (isLarge && facts.isRunning && !isAlarmed)) return;
+  const revisions = [
+    facts.own.metrics?.revision ?? facts.data.revision,
+    ...cluster.peers.map(({ metrics }) => metrics?.revision),
+  ];
+  const point = { clusterId: cluster.id, revision: Math.min(...revisions.flatMap((one) => one || [])) };
+  if (point.revision === Infinity) return;
+  const access = accessOf(
+    facts.pairs,
+    isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
+  ).peer;
+  const peers = new Map(cluster.peers.map(({ member, url }) => [member!.id, url]));
+  const own = new Map([[ownId, dialUrlOf(settingList(facts.host.settings, 'listen-peer-urls')[0]!)]]);
+  const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
+  const ask = async (): Promise<Map<bigint, RevisionHash>> => {
+    const askOwn = facts.isRunning
+      ? askHashes(own, point, { ...access, authorities: undefined })
+      : stored
+        ? [[ownId, stored] as const]
+        : [];
+    return new Map(
+      (await Promise.all([askOwn, askHashes(peers, point, access)])).flatMap((hashes) => [...hashes]),
+    );
+  };
+  const first = await ask();
+  // A compaction that is still running changes the hash of some versions.
+  facts.hashes = new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
+}
+
+async function hashStored(
+  { host }: HostFacts,
+  revision: number,
+  context: Context,
+): Promise<RevisionHash | undefined> {
+  try {
+    const { notice: _, ...quiet } = context;
+    using input = await openInput(dataDirOf(host), { walDir: settingPath(host, 'wal-dir') }, quiet);
+    return await hashOpened(input, { revision });
+  } catch (error) {
+    if (error instanceof ToolError && error.code !== 'interrupted') return undefined;
+    throw error;
+  }
+}
+
+function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
+  const { host, version, own, data } = facts;
+  const [memberId, clusterId] = [ownIdOf(facts), own.peer?.clusterId ?? data.clusterId].map((id) =>
+    id === undefined ? id : formatId(id),
+  );
+  return {
+    ...diagnosis,
+    host: {
+      kind: host.kind,
+      source: host.source,
+      dataDir: dataDirOf(host),
+      name: ownNameOf(facts),
+      version: version && formatMinor(version),
+    },
+    isRunning: facts.machine && facts.isRunning,
+    memberId,
+    clusterId,
+    memberCount: membersOf(facts).length,
+    ...(diagnosis.verdict === 'UNDECIDED' && { undecided: undecidedOf(facts) }),
+  };
+}
+
+function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
+  const { isRunning, own, data, verify: checked, machine } = facts;
+  const lastError = facts.runs.at(-1)?.lastError;
+  if (isRunning) {
+    const state =
+      own.health?.reason ||
+      (own.metrics
+        ? 'a read through the quorum fails or is slow'
+        : `it does not answer: ${own.failure?.reason}`);
+    return {
+      facts: [state],
+      lastError,
+      steps: [step('If it has just started, check again in a minute', doctorCommand(facts))],
+    };
+  }
+  const known = [
+    ...(checked?.damageCount === 0 ? ['its database and its WAL pass the full check'] : []),
+    ...(data.wal === 'absent' ? ['it has no WAL'] : []),
+  ];
+  const isKnown = machine !== undefined && data.accessError === undefined;
+  return { facts: known, lastError, steps: isKnown ? startSteps(facts) : [] };
+}

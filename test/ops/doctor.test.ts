@@ -1,0 +1,130 @@
+/** Diagnoses the disks of other machines, for which only the files count. `oracle/doctor` has the running clusters. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
+import { CAUSE_IDS } from '../../src/host/doctor/diagnosis.ts';
+import { plainContext } from '../../src/input/context.ts';
+import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';
+import { Authority } from '../support/authority.ts';
+import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
+import { projectRoot } from '../support/project.ts';
+
+const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
+const SECRET = 'hunter2';
+
+const examine = (t: TestContext, files: Record<string, string>): Promise<DoctorReport> =>
+  diagnoseHost({ root: hostTree(t, { 'etc/machine-id': 'another', ...files }) }, plainContext());
+const pod = (...args: string[]): Record<string, string> => ({
+  [MANIFEST]: podManifest({ args: ['--data-dir=/var/lib/etcd', ...args] }),
+});
+const unit = (variables: string): Record<string, string> => ({
+  'lib/systemd/system/etcd.service': UNIT_TEXT,
+  'etc/default/etcd': variables,
+});
+
+const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]> = [
+  [pod(`--tokn=${SECRET}`), /has no flag --tokn/],
+  [pod('--client-cert-auth', '"false"'), /must be written --client-cert-auth=false/],
+  [pod('--name=a', SECRET), /after --name is not a flag/],
+  [pod(`--snapshot-count=${SECRET}`), /must be a whole number/],
+  [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
+  [pod('--feature-gates=Nope=true'), /Nope/],
+  [pod('--wal-dir=/wal'), /on no volume/],
+  [unit('DAEMON_ARGS=--name=a\nETCD_NAME='), /--name and ETCD_NAME are both set/],
+  [
+    { ...unit('ETCD_CONFIG_FILE=/c'), c: `initial-cluster-token: "${SECRET}\nname: [` },
+    /cannot read the configuration file/,
+  ],
+];
+
+for (const [files, proof] of BAD_SETTINGS)
+  test(`names a bad setting without its value: ${proof.source}`, async (t) => {
+    const report = await examine(t, files);
+    assert.deepEqual(
+      report.causes.map(({ id }) => id),
+      ['bad-setting'],
+    );
+    assert.match(report.causes[0]!.proof.join(), proof);
+    assert.doesNotMatch(doctorText(report), new RegExp(SECRET));
+  });
+
+test('is undecided about sound files of another machine, and prints the last error without secrets', async (t) => {
+  const line = JSON.stringify({
+    level: 'fatal',
+    msg: 'discovery failed',
+    error: `bad token=${SECRET} at https://u:${SECRET}@h`,
+  });
+  const log = `t stderr P ${line.slice(0, 9)}\nt stderr F ${line.slice(9)}\n`;
+  const report = await examine(t, { ...pod(), 'var/log/pods/kube-system_etcd-a_1/etcd/0.log': log });
+  assert.equal(report.verdict, 'UNDECIDED');
+  assert.equal(report.undecided!.lastError, 'discovery failed: bad token=*** at https://***@h');
+  assert.ok(report.notChecked.some(({ id }) => id === 'port-in-use'));
+});
+
+test('does not start a member that would found a new cluster', async (t) => {
+  const report = await examine(t, {
+    'etc/kubernetes/etcd.yaml': pod()[MANIFEST]!,
+    'etc/kubernetes/manifests/.keep': '',
+  });
+  assert.equal(report.causes[0]!.id, 'manifest-moved');
+  assert.deepEqual(
+    report.causes[0]!.steps.flatMap(({ commands }) => commands),
+    [],
+  );
+});
+
+for (const kind of ['k3s', 'rke2'])
+  test(`checks the certificates of ${kind} against its two CAs`, async (t) => {
+    const server = `/var/lib/rancher/${kind}/server`;
+    const [ofClients, ofPeers] = [
+      await Authority.create('server-ca', 99),
+      await Authority.create('peer-ca', 99),
+    ];
+    const filesWith = async (until: number): Promise<Record<string, string>> => {
+      const files = {
+        [`${server}/tls/etcd/server-ca.crt`]: ofClients.cert,
+        [`${server}/tls/etcd/peer-ca.crt`]: ofPeers.cert,
+      };
+      for (const [name, authority] of [
+        ['server-client', ofClients],
+        ['client', ofClients],
+        ['peer-server-client', ofPeers],
+      ] as const) {
+        const { cert, key } = await authority.issue({ names: ['10.0.0.1'], from: -9, until });
+        Object.assign(files, {
+          [`${server}/tls/etcd/${name}.crt`]: cert,
+          [`${server}/tls/etcd/${name}.key`]: key,
+        });
+      }
+      const group = (name: string, ca: string): string =>
+        `{ cert-file: ${server}/tls/etcd/${name}.crt, key-file: ${server}/tls/etcd/${name}.key, trusted-ca-file: ${server}/tls/etcd/${ca}.crt }`;
+      const config = [
+        `data-dir: ${server}/db/etcd`,
+        'listen-client-urls: https://10.0.0.1:2379',
+        'advertise-client-urls: https://10.0.0.1:2379',
+        'listen-peer-urls: https://10.0.0.1:2380',
+        `client-transport-security: ${group('server-client', 'server-ca')}`,
+        `peer-transport-security: ${group('peer-server-client', 'peer-ca')}`,
+      ];
+      return { ...files, [`${server}/db/etcd/config`]: config.join('\n') };
+    };
+    assert.deepEqual((await examine(t, await filesWith(60))).causes, []);
+    assert.match(
+      doctorText(await examine(t, await filesWith(10))),
+      /WARNING: a certificate expires within 10 days/,
+    );
+    assert.match(
+      doctorText(await examine(t, await filesWith(-1))),
+      new RegExp(`has expired[^]*${kind}\\s+certificate\\s+rotate`),
+    );
+  });
+
+test('the documentation lists every id', () => {
+  const page = readFileSync(join(projectRoot(), 'docs/doctor.md'), 'utf8');
+  assert.deepEqual(
+    CAUSE_IDS.filter((id) => !page.includes(`\`${id}\``)),
+    [],
+  );
+});

@@ -1,0 +1,171 @@
+/** Causes each fault in a cluster of real etcd. `doctor` must name it first, and its commands must repair the cluster. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fullOnly } from '../support/tier.ts';
+import { skipReason } from './cache.ts';
+import { HOST_FAULTS } from './host-faults.ts';
+import { type Layout, type Node, Site } from './host-site.ts';
+import { succeeded } from './tools.ts';
+
+const LAYOUTS: readonly Layout[] = ['kubeadm', 'systemd'];
+const EXIT_CODES: Record<string, number> = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
+
+interface Report {
+  verdict: string;
+  causes: string[];
+  warnings: string[];
+  lastError: string | null;
+  text: string;
+}
+
+/** The default timeout is too short for a busy machine. */
+const doctorOf = (node: Node): string => `etcdkit doctor --root ${node.root} --timeout 15s`;
+
+async function examine(node: Node, variables?: Record<string, string>): Promise<Report> {
+  const { code, stdout, output } = await node.shell(`${doctorOf(node)} --json`, variables);
+  const [json] = [JSON.parse(stdout)].flat() as [
+    Report & Record<'causes' | 'warnings', Array<{ id: string }>>,
+  ];
+  assert.equal(code, EXIT_CODES[json.verdict], output);
+  assert.doesNotMatch(output, /PRIVATE KEY/);
+  const idsOf = (list: ReadonlyArray<unknown>): string[] =>
+    (list as Array<{ id: string }>).map(({ id }) => id);
+  return { ...json, causes: idsOf(json.causes), warnings: idsOf(json.warnings), text: output };
+}
+
+/** The free space and the speed of the disk depend on the machine. */
+const ownWarnings = ({ warnings }: Report): string[] =>
+  warnings.filter((id) => id !== 'low-disk' && id !== 'slow-disk');
+
+async function assertNoAlarm(node: Node, warnings: string[] = []): Promise<void> {
+  const report = await examine(node);
+  assert.deepEqual([report.verdict, ownWarnings(report)], ['HEALTHY', warnings], report.text);
+}
+
+/** Runs the indented lines of an output. */
+async function runAsPrinted(node: Node, printed: string, indent = 5): Promise<void> {
+  const commands = printed.match(new RegExp(`^ {${indent}}\\S.*`, 'gm')) ?? [];
+  assert.ok(commands.length > 0, printed);
+  const { code, output } = await node.shell(commands.join('\n'));
+  assert.equal(code, 0, `${printed}\n${output}`);
+}
+
+for (const fault of HOST_FAULTS)
+  for (const version of ['3.6' as const, ...(fault.versions ?? [])])
+    for (const layout of fault.layouts ?? LAYOUTS) {
+      const isInGate = fault.gate === layout && version === '3.6';
+      const skip = (!isInGate && fullOnly) || fault.skip || skipReason(version);
+      test(`names ${fault.title} as ${fault.id}, with ${layout} and etcd ${version}`, { skip }, async (t) => {
+        const site = await Site.start(t, layout, version, fault.flags);
+        const [a] = site.nodes;
+        await fault.cause(a, site);
+        const report = await examine(a);
+        assert.deepEqual(report.causes, [fault.id], report.text);
+        a.deleteLog();
+        const withoutLog = await examine(a);
+        assert.deepEqual(withoutLog.causes, fault.isOnlyInLog ? [] : [fault.id], withoutLog.text);
+        if (!(fault.repairs ?? LAYOUTS).includes(layout)) return;
+        const { stdout } = await a.shell(doctorOf(a));
+        await runAsPrinted(a, stdout.split(/^WARNING/m)[0]!);
+        await site.assertHealthy();
+        assert.equal((await examine(a)).verdict, 'HEALTHY');
+      });
+    }
+
+const skip = skipReason('3.6');
+
+for (const layout of LAYOUTS)
+  test(`raises no alarm in the healthy states, with ${layout}`, { skip: fullOnly || skip }, async (t) => {
+    const site = await Site.start(t, layout, '3.6');
+    const [a, b, c] = site.nodes;
+    a.configure({ 'initial-cluster-token': 'another', 'initial-cluster-state': 'existing' });
+    if (layout === 'kubeadm') mkdirSync(a.path('/var/lib/etcd/member'), { recursive: true });
+    await assertNoAlarm(a);
+    // The log then has the fatal line of an earlier start, and the lost connections of a restart.
+    await a.stop('SIGTERM');
+    a.configure({ 'cert-file': '/etc/kubernetes/pki/etcd/none.crt' });
+    await a.failToStart(/fatal/);
+    a.configure({ 'cert-file': '/etc/kubernetes/pki/etcd/server.crt' });
+    a.start();
+    await a.untilServing();
+    for (const name of ['server', 'peer']) await a.issue(name);
+    await succeeded(b.etcdctl('member', 'add', 'd', '--learner', '--peer-urls=https://127.0.0.1:1'));
+    await succeeded(b.etcdctl('user', 'add', 'root:secret'));
+    await succeeded(b.etcdctl('auth', 'enable'));
+    for (const node of site.nodes) await assertNoAlarm(node);
+    await c.stop();
+    await assertNoAlarm(a, ['peer-down']);
+    await a.issue('server', { until: 10 });
+    await assertNoAlarm(a, ['peer-down', 'certificate-expiring']);
+  });
+
+test(
+  'warns of a clock that differs, and is undecided about a member that was stopped',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a] = site.nodes;
+    const clock = join(site.folder, 'clock.cjs');
+    writeFileSync(clock, 'const { now } = Date; Date.now = () => now() + 600_000;');
+    assert.deepEqual(ownWarnings(await examine(a, { NODE_OPTIONS: `--require=${clock}` })), ['clock-skew']);
+    await a.stop('SIGTERM');
+    const { verdict, lastError } = await examine(a);
+    assert.deepEqual([verdict, lastError], ['UNDECIDED', 'received signal; shutting down']);
+  },
+);
+
+test(
+  'ends within ten seconds if all peers hang, and does not advise a replacement',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a, b, c] = site.nodes;
+    for (const node of [b, c]) node.signal('SIGSTOP');
+    const timed = async (): Promise<string> => {
+      const began = performance.now();
+      const { stdout } = await a.shell(`etcdkit doctor --root ${a.root}`);
+      assert.ok(performance.now() - began < 10_000);
+      return stdout;
+    };
+    assert.match(await timed(), /no quorum/);
+    await a.stop();
+    writeFileSync(join(a.dataDir, 'member/snap/db'), Buffer.alloc(32_768));
+    const text = await timed();
+    assert.match(text, /database is damaged/);
+    assert.doesNotMatch(text, /member remove|member add|mv /);
+  },
+);
+
+test('the other commands take their settings from a kubeadm host', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6', { 'experimental-initial-corrupt-check': 'true' });
+  const [a, b, c] = site.nodes;
+  const run = (script: string): ReturnType<Node['shell']> => a.shell(script, { ETCDKIT_ROOT: a.root });
+  const saved = await run(
+    'etcdkit backup backups; etcdkit snapshot save b.db; etcdkit ctl --host del key-1; etcdkit kv restore b.db key-1 --host',
+  );
+  assert.equal(saved.code, 0, saved.output);
+  assert.match(saved.output, /using https:.* with .*healthcheck-client.crt, from .*etcd.yaml/);
+  assert.equal(readdirSync(a.path('/backups')).length, 1);
+  await site.assertHealthy();
+  const upgrade = await run(`etcdkit upgrade check ${a.dataDir} --to 3.7`);
+  assert.equal(upgrade.code, 3);
+  assert.match(upgrade.stdout, /has no flag --experimental-initial-corrupt-check/);
+
+  await c.stop('SIGTERM');
+  await succeeded(b.etcdctl('member', 'remove', await c.memberId()));
+  const tls = ['cacert=ca.crt', 'cert=admin.crt', 'key=admin.key'].map(
+    (one) => `--${one.replace('=', `=${site.folder}/`)}`,
+  );
+  const compared = await run(`etcdkit verify ${c.dataDir} --endpoints ${b.clientUrl} ${tls.join(' ')}`);
+  assert.equal(compared.code, 1);
+  assert.match(compared.stdout, /was removed from that cluster\nFOREIGN/);
+
+  await b.stop();
+  const restored = await run(`etcdkit restore b.db --all-members out --initial-cluster a=${a.peerUrl}`);
+  await runAsPrinted(a, restored.stdout.split('next steps')[1]!, 7);
+  await a.untilServing();
+  assert.equal((await succeeded(a.etcdctl('get', 'key-3', '--print-value-only'))).stdout, 'value-3\n');
+  await assertNoAlarm(a);
+});

@@ -1,0 +1,456 @@
+/** The faults that `doctor` must name. Each is caused for real on member a, and ends when etcd has shown its symptom. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chownSync,
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import type { CauseId } from '../../src/host/doctor/diagnosis.ts';
+import { Authority } from '../support/authority.ts';
+import { until } from '../support/wait.ts';
+import { program, type Version } from './cache.ts';
+import { type Layout, type Node, PKI, type Site } from './host-site.ts';
+import { freePorts } from './server.ts';
+import { etcdutl, succeeded } from './tools.ts';
+
+export interface HostFault {
+  id: CauseId;
+  title: string;
+  cause(a: Node, site: Site): Promise<unknown>;
+  /** The layouts in which the printed commands alone repair the cluster. Defaults to both. */
+  repairs?: readonly Layout[];
+  layouts?: readonly Layout[];
+  /** The versions besides 3.6 in which the log differs. */
+  versions?: readonly Version[];
+  /** Flags of all members from their first start. */
+  flags?: Record<string, string>;
+  /** The layout in which the gate runs the fault. */
+  gate?: Layout;
+  isOnlyInLog?: boolean;
+  skip?: string | false;
+}
+
+const NOBODY = 65534;
+const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
+const needsRoot = process.getuid?.() !== 0 && 'needs root';
+const canRun = (file: string, ...args: string[]): boolean => spawnSync(file, args).status === 0;
+
+const databaseOf = (a: Node): string => join(a.dataDir, 'member/snap/db');
+const wipe = (a: Node): void => rmSync(join(a.dataDir, 'member'), { recursive: true });
+
+function overwrite(path: string, old: string, replacement: string): void {
+  const text = readFileSync(path, 'latin1');
+  assert.ok(text.includes(old));
+  writeFileSync(path, text.replaceAll(old, replacement), 'latin1');
+}
+
+/** Starts a program that runs until the test ends, and waits for its first output. */
+async function startHolder(site: Site, file: string, args: string[]): Promise<void> {
+  const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'ignore'] });
+  site.cleanups.push(() => child.kill());
+  await once(child.stdout, 'data');
+}
+
+/** Restores a backup of b as the only member of a new cluster. */
+async function restoreAlone(a: Node, site: Site, dataDir: string): Promise<void> {
+  const backup = join(site.folder, 'backup.db');
+  await succeeded(site.nodes[1].etcdctl('snapshot', 'save', backup));
+  const cluster = [
+    '--name=a',
+    `--initial-cluster=a=${a.peerUrl}`,
+    `--initial-advertise-peer-urls=${a.peerUrl}`,
+  ];
+  await succeeded(etcdutl('3.6', ['snapshot', 'restore', backup, `--data-dir=${dataDir}`, ...cluster]));
+}
+
+/** Stops a, runs `change`, and starts a until it logs the symptom or exits with it. */
+const restartWith =
+  (change: (a: Node, site: Site) => unknown, symptom: RegExp, { exits = true } = {}): HostFault['cause'] =>
+  async (a, site) => {
+    // A graceful stop commits the database.
+    await a.stop('SIGTERM');
+    await change(a, site);
+    if (exits) return await a.failToStart(symptom);
+    a.start();
+    await a.untilLogged(symptom);
+  };
+
+const RUNS = { exits: false };
+
+/** The member is alone in its cluster, and the old peers call it. */
+async function untilCalled(a: Node): Promise<void> {
+  await a.untilServing();
+  await a.untilLogged(/cluster ID mismatch/);
+}
+
+export const HOST_FAULTS: readonly HostFault[] = [
+  {
+    id: 'certificate-expired',
+    title: 'an expired peer certificate',
+    cause: restartWith(
+      (a) => a.issue('peer', { from: -2, until: -1 }),
+      /bad certificate|expired certificate/,
+      RUNS,
+    ),
+    repairs: ['kubeadm'],
+    gate: 'kubeadm',
+  },
+  {
+    id: 'certificate-expired',
+    title: 'a server certificate that is not yet valid',
+    cause: (a) => a.issue('server', { from: 1 }),
+    repairs: ['kubeadm'],
+  },
+  {
+    id: 'no-quorum',
+    title: 'two members that are down',
+    async cause(a, { nodes: [, b, c] }) {
+      await Promise.all([b.stop(), c.stop()]);
+      a.output = '';
+      await a.untilLogged(/is starting a new election/);
+    },
+    repairs: [],
+  },
+  {
+    id: 'slow-disk',
+    title: 'a disk that takes 1.2 s for a sync',
+    async cause(a) {
+      await a.stop();
+      a.wrapper = [
+        'strace',
+        '-D',
+        '-f',
+        '-o',
+        '/dev/null',
+        '--seccomp-bpf',
+        '-e',
+        'trace=fdatasync',
+        '-e',
+        'inject=fdatasync:delay_enter=1200000',
+      ];
+      a.start();
+      await a.untilServing();
+      await until(
+        async () =>
+          (await a.etcdctl('put', 'slow', 'x')) && (a.output.match(/slow fdatasync/g)?.length ?? 0) > 2,
+      );
+    },
+    repairs: [],
+    skip: !canRun('strace', '-o', '/dev/null', 'true') && 'needs strace',
+  },
+  {
+    id: 'database-damaged',
+    title: 'a database with zeroed pages',
+    cause: restartWith(
+      (a) => writeFileSync(databaseOf(a), readFileSync(databaseOf(a)).fill(0, 8192)),
+      /panic/,
+    ),
+    versions: ['3.5', '3.7'],
+    gate: 'systemd',
+  },
+  {
+    id: 'nospace',
+    title: 'a database at its quota',
+    flags: { 'quota-backend-bytes': '2000000' },
+    cause: (a) =>
+      until(async () => /space exceeded/.test((await a.etcdctl('put', 'large', 'x'.repeat(100_000))).stderr)),
+    versions: ['3.5', '3.7'],
+    gate: 'kubeadm',
+  },
+  {
+    id: 'data-wiped',
+    title: 'a wiped member with the state new',
+    cause: restartWith(
+      (a, site) => (wipe(a), a.configure({ 'initial-cluster': site.initialCluster })),
+      /already been bootstrapped/,
+    ),
+    gate: 'systemd',
+  },
+  {
+    id: 'data-wiped',
+    title: 'a wiped member with the state existing',
+    cause: restartWith(
+      (a, site) => (
+        wipe(a),
+        a.configure({ 'initial-cluster': site.initialCluster, 'initial-cluster-state': 'existing' })
+      ),
+      /tocommit/,
+    ),
+  },
+  {
+    id: 'other-cluster',
+    title: 'a wiped first node',
+    cause: (a, site) => restartWith(wipe, /ready to serve/, RUNS)(a, site).then(() => untilCalled(a)),
+    gate: 'kubeadm',
+  },
+  {
+    id: 'other-cluster',
+    title: 'a first node without its WAL',
+    cause: (a, site) =>
+      restartWith(
+        () => rmSync(join(a.dataDir, 'member/wal'), { recursive: true }),
+        /cluster ID mismatch/,
+        RUNS,
+      )(a, site),
+  },
+  {
+    id: 'other-cluster',
+    title: 'one restored member',
+    cause: (a, site) =>
+      restartWith(
+        () => (wipe(a), restoreAlone(a, site, a.dataDir)),
+        /ready to serve/,
+        RUNS,
+      )(a, site).then(() => untilCalled(a)),
+  },
+  {
+    id: 'address-changed',
+    title: 'an address that the host has lost',
+    cause: restartWith(
+      (a) => a.configure({ 'listen-peer-urls': a.peerUrl.replace('127.0.0.1', '192.0.2.1') }),
+      /cannot assign requested address/,
+    ),
+    repairs: [],
+  },
+  {
+    id: 'certificate-mismatch',
+    title: 'a peer certificate for another address',
+    cause: restartWith((a) => a.issue('peer', { names: ['192.0.2.1'] }), /bad certificate/, RUNS),
+    repairs: ['kubeadm'],
+  },
+  {
+    id: 'certificate-mismatch',
+    title: 'a peer certificate of another CA',
+    cause: restartWith(
+      async (a) => a.issue('peer', {}, await Authority.create('etcd-ca', 3650)),
+      /bad certificate|unknown certificate authority/,
+      RUNS,
+    ),
+    repairs: ['kubeadm'],
+  },
+  {
+    id: 'killed',
+    title: 'a signal after each start',
+    async cause(a) {
+      for (let count = 0; count < 3; count++) {
+        await a.stop('SIGTERM');
+        if (count < 2) a.start();
+        if (count < 2) await a.untilServing();
+      }
+    },
+    repairs: [],
+    isOnlyInLog: true,
+  },
+  {
+    id: 'member-removed',
+    title: 'a member that was removed while it was down',
+    cause: restartWith(
+      async (a, { nodes: [, b] }) => succeeded(b.etcdctl('member', 'remove', await a.memberId())),
+      /permanently removed/,
+    ),
+  },
+  {
+    id: 'bad-join',
+    title: 'a join without member add',
+    cause: restartWith(async (a, site) => {
+      await succeeded(site.nodes[1].etcdctl('member', 'remove', await a.memberId()));
+      wipe(a);
+      a.configure({ 'initial-cluster': site.initialCluster, 'initial-cluster-state': 'existing' });
+    }, /member count is unequal/),
+  },
+  {
+    id: 'bad-join',
+    title: 'a join under another name',
+    cause: restartWith(async (a, site) => {
+      const [, b] = site.nodes;
+      await succeeded(b.etcdctl('member', 'remove', await a.memberId()));
+      await succeeded(b.etcdctl('member', 'add', 'a', `--peer-urls=${a.peerUrl}`));
+      wipe(a);
+      a.configure({
+        'initial-cluster': site.initialCluster.replace('a=', 'x='),
+        'initial-cluster-state': 'existing',
+      });
+    }, /couldn't find local name/),
+  },
+  {
+    id: 'port-in-use',
+    title: 'another process on the client port',
+    cause: restartWith((a, site) => {
+      const listen = `require('net').createServer().listen(${new URL(a.clientUrl).port}, '127.0.0.1', () => console.log())`;
+      return startHolder(site, process.execPath, ['-e', listen]);
+    }, /address already in use/),
+  },
+  {
+    id: 'permissions',
+    title: 'a member directory that belongs to root',
+    cause: restartWith((a) => {
+      copyFileSync(program(a.version, 'etcd').file, a.path('/oracle'));
+      a.uid = NOBODY;
+      a.configure();
+      chownSync(a.dataDir, NOBODY, NOBODY);
+    }, /permission denied/),
+    versions: ['3.5'],
+    skip: needsRoot,
+  },
+  {
+    id: 'wal-damaged',
+    title: 'a changed byte in the WAL',
+    cause: restartWith((a) => {
+      const walDir = join(a.dataDir, 'member/wal');
+      overwrite(
+        join(
+          walDir,
+          readdirSync(walDir).find((name) => name.endsWith('.wal'))!,
+        ),
+        'value-7',
+        'valuE-7',
+      );
+    }, /crc mismatch/),
+  },
+  {
+    id: 'disk-full',
+    title: 'a full disk',
+    cause: restartWith((a, site) => {
+      renameSync(a.dataDir, a.path('/kept'));
+      execFileSync('sh', [
+        '-c',
+        'mkdir "$0" && mount -t tmpfs -o size=100m tmpfs "$0" && cp -a "$1/member" "$0"',
+        a.dataDir,
+        a.path('/kept'),
+      ]);
+      site.cleanups.push(() => execFileSync('umount', ['-l', a.dataDir]));
+      rmSync(join(a.dataDir, 'member/wal/0.tmp'), { force: true });
+      const { bavail, bsize } = statfsSync(a.dataDir);
+      writeFileSync(join(a.dataDir, 'filler'), Buffer.alloc(bavail * bsize));
+    }, /no space left on device/),
+    repairs: [],
+    skip: !canRun('unshare', '--mount', 'true') && 'needs the right to mount',
+  },
+  {
+    id: 'bad-setting',
+    title: 'a flag that the new version lacks',
+    cause: restartWith((a) => {
+      a.version = '3.7';
+      a.configure({
+        'experimental-initial-corrupt-check': 'true',
+        'experimental-watch-progress-notify-interval': '5s',
+      });
+    }, /flag provided but not defined/),
+  },
+  {
+    id: 'tls-file',
+    title: 'a missing key',
+    cause: restartWith((a) => rmSync(a.path(`${PKI}/server.key`)), /no such file or directory/),
+    repairs: ['kubeadm'],
+  },
+  {
+    id: 'tls-file',
+    title: 'the key of another certificate',
+    cause: restartWith(
+      (a) => copyFileSync(a.path(`${PKI}/server.key`), a.path(`${PKI}/peer.key`)),
+      /private key does not match/,
+    ),
+    repairs: ['kubeadm'],
+  },
+  {
+    id: 'binary-too-old',
+    title: 'the previous version',
+    cause: restartWith((a) => {
+      a.version = a.version === '3.7' ? '3.6' : '3.5';
+      a.configure();
+    }, /invalid downgrade|is not supported/),
+    repairs: [],
+    versions: ['3.7'],
+  },
+  {
+    id: 'diverged',
+    title: 'a changed value in a running member',
+    cause: (a, site) =>
+      restartWith(
+        () => overwrite(databaseOf(a), 'value-7', 'valuE-7'),
+        /ready to serve/,
+        RUNS,
+      )(a, site).then(() => a.untilServing()),
+  },
+  {
+    id: 'diverged',
+    title: 'the alarm CORRUPT',
+    flags: { 'experimental-corrupt-check-time': '1s' },
+    async cause(a, site) {
+      await restartWith(
+        () => overwrite(databaseOf(a), 'value-7', 'valuE-7'),
+        /ready to serve/,
+        RUNS,
+      )(a, site);
+      await until(async () => (await a.etcdctl('alarm', 'list')).stdout.includes('CORRUPT'));
+    },
+    versions: ['3.5'],
+  },
+  {
+    id: 'manifest-invalid',
+    title: 'a tab in the manifest',
+    cause: (a) => a.stop().then(() => overwrite(a.path(MANIFEST), '    - --name', '\t- --name')),
+    layouts: ['kubeadm'],
+    repairs: [],
+  },
+  {
+    id: 'manifest-moved',
+    title: 'a manifest outside of its directory',
+    cause: async (a) => (renameSync(a.path(MANIFEST), a.path('/etc/kubernetes/etcd.yaml')), a.syncPod()),
+    layouts: ['kubeadm'],
+  },
+  {
+    id: 'manifest-doubled',
+    title: 'a copy beside the manifest',
+    cause: async (a) => copyFileSync(a.path(MANIFEST), a.path(`${MANIFEST}.bak`)),
+    layouts: ['kubeadm'],
+  },
+  {
+    id: 'peer-url-changed',
+    title: 'another peer port',
+    async cause(a, site) {
+      const url = `https://127.0.0.1:${(await freePorts(1))[0]}`;
+      await restartWith(
+        () => a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url }),
+        /serving peer traffic/,
+        RUNS,
+      )(a, site);
+    },
+  },
+  {
+    id: 'database-locked',
+    title: 'a process that holds the lock',
+    cause: restartWith(
+      (a, site) =>
+        startHolder(site, 'flock', ['--no-fork', databaseOf(a), 'sh', '-c', 'echo; exec sleep 600']),
+      /flocked by another process/,
+      RUNS,
+    ),
+  },
+  {
+    id: 'force-new-cluster',
+    title: 'a force-new-cluster that was left set',
+    cause: async (a) => a.configure({ 'force-new-cluster': 'true' }),
+  },
+  {
+    id: 'nested-restore',
+    title: 'a restore one directory too deep',
+    async cause(a, site) {
+      await a.stop();
+      wipe(a);
+      await restoreAlone(a, site, join(a.dataDir, 'a.etcd'));
+      await Promise.all(site.nodes.map((node) => node.stop()));
+      a.start();
+      await a.untilServing();
+    },
+    repairs: [],
+  },
+];
