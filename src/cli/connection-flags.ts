@@ -1,7 +1,8 @@
 /** Reads connection options from flags and from etcdctl's environment variables. */
-import { UsageError } from '../errors.ts';
+import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import { type FlagValues, flagText } from './flags.ts';
+import { type HostCall, readHostConnection } from './host-flags.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';
 
 /** Like `askedCluster`, for commands that need one particular member. */
@@ -40,6 +41,32 @@ export function askedCluster(
     keyFile: flags.key ?? variable('KEY'),
     user: userOf(flags.user ?? variable('USER'), flags.password ?? variable('PASSWORD')),
     skipsVerify: flags['insecure-skip-tls-verify'] || variable('INSECURE_SKIP_TLS_VERIFY') === 'true',
+  };
+}
+
+/**
+ * Like `askedCluster`, but takes what is not given from the host's etcd, and says so. Returns undefined if there is no
+ * endpoint and no such etcd. With an endpoint, the host is read only for `--host`.
+ */
+export async function askedOrHostCluster(
+  call: HostCall & { flags: FlagValues<typeof CONNECTION_FLAGS> & { host?: boolean } },
+): Promise<EndpointOptions | undefined> {
+  const { flags, environment } = call;
+  const asked = askedCluster(flags, environment);
+  if (asked && !flags.host) return asked;
+  const isSelected = flags.host === true || flags.root !== undefined || flags.installation !== undefined;
+  const own = await readHostConnection(call, { isAnnounced: !asked }).catch((error: unknown) => {
+    if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
+  });
+  if (!own) return undefined;
+  const given = asked ?? askedCluster({ ...flags, endpoints: [own.endpoint] }, environment)!;
+  const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;
+  return {
+    ...given,
+    certFile,
+    keyFile,
+    caFile: given.caFile ?? own.caFile,
+    skipsVerify: given.skipsVerify || (!asked && own.skipsVerify),
   };
 }
 

@@ -6,20 +6,21 @@ import { formatId } from '../../format/ids.ts';
 import { locationOf } from '../../input/operand.ts';
 import type { BackupReport } from '../../ops/backup.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import { askedCluster } from '../connection-flags.ts';
+import { askedOrHostCluster } from '../connection-flags.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { writeError, writeReport } from '../output.ts';
 import { formatOrMetrics, type Gauge, METRICS_FLAGS, metricsText } from '../print/metrics.ts';
 import { choosePrinter } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
 import { reportLine } from '../print/verify.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {
   keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },
   'encrypt-to': { kind: 'list', text: 'Encrypt to this public key of age, age1…; may be repeated' },
   ...METRICS_FLAGS,
   json: SHARED_FLAGS.json,
+  ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
   endpoints: { kind: 'list', text: 'Use the first healthy one of these members (env ETCDCTL_ENDPOINTS)' },
 } as const satisfies Flags;
@@ -28,11 +29,12 @@ export const backup = defineCommand({
   name: 'backup',
   summary: 'Store a verified backup in a directory or a bucket, and prune older ones',
   detail:
-    'Takes a backup from a healthy member, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back. Only then does --keep remove older backups: only files that this command has named, and only those of this cluster. If a stored backup has a higher revision than the new one, the cluster may have lost its data; then nothing is removed, and the exit code is 3. Two jobs at once are safe.',
+    'Without --endpoints, it uses the etcd of this host. Takes a backup from a healthy member, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back. Only then does --keep remove older backups: only files that this command has named, and only those of this cluster. If a stored backup has a higher revision than the new one, the cluster may have lost its data; then nothing is removed, and the exit code is 3. Two jobs at once are safe.',
   operands: { usage: '<destination>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [
-    ['backup /var/backups/etcd --endpoints 127.0.0.1:2379 --keep 14', 'keep the last 14 backups'],
+    ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
+    ['backup /var/backups/etcd --endpoints 10.0.0.1:2379,10.0.0.2:2379', 'use the first healthy member'],
     ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
     ['backup /var/backups/etcd -w prometheus -o etcdkit-job.prom', 'write metrics for the node exporter'],
   ],
@@ -43,10 +45,14 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
   const { flags } = call;
   const destination = call.operands[0]!;
   const format = formatOrMetrics(call);
-  const server = askedCluster(flags, call.environment);
+  const server = await askedOrHostCluster(call);
   if (!server) {
     const hint = 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS';
-    throw new UsageError('usage.arguments', `backup needs ${flagText('endpoints')}`, { hint });
+    throw new UsageError(
+      'usage.arguments',
+      `backup needs ${flagText('endpoints')}, because this host has no etcd`,
+      { hint },
+    );
   }
   // An unset variable in the shell must not turn the encryption off.
   if (call.given.get('encrypt-to') === '')

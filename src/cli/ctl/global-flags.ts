@@ -1,6 +1,6 @@
 /** The global flags of etcdctl 3.6, and their `ETCDCTL_*` variables. */
 import { type Flags, flagText } from '../flags.ts';
-import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { CONNECTION_FLAGS, GLOBAL_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 import { CtlError } from './exit.ts';
 
 export const CTL_FLAGS = {
@@ -9,6 +9,8 @@ export const CTL_FLAGS = {
     default: '127.0.0.1:2379',
     text: 'Connect to one of these members, separated by commas',
   },
+  host: SHARED_FLAGS.host,
+  ...HOST_FLAGS,
   'write-out': { ...GLOBAL_FLAGS['write-out'], words: ['simple', 'json', 'protobuf', 'fields', 'table'] },
   hex: { ...SHARED_FLAGS.hex, text: 'Print bytes and ids in hex' },
   'command-timeout': {
@@ -63,6 +65,9 @@ export const CTL_FLAGS = {
   help: GLOBAL_FLAGS.help,
 } as const satisfies Flags;
 
+/** The flags that have no variable, because etcdctl has none. */
+export const OWN_CTL_FLAGS: readonly string[] = ['help', 'host', ...Object.keys(HOST_FLAGS)];
+
 export function ctlVariable(flag: string): string {
   return `ETCDCTL_${flag.toUpperCase().replaceAll('-', '_')}`;
 }
@@ -75,7 +80,7 @@ export function variablesAsFlags(
   return Object.keys(CTL_FLAGS).flatMap((name) => {
     const variable = ctlVariable(name);
     const value = environment[variable];
-    if (value === undefined || name === 'help') return [];
+    if (value === undefined || OWN_CTL_FLAGS.includes(name)) return [];
     if (given.has(name))
       throw new CtlError('failed', `${flagText(name)} conflicts with the variable ${variable}`, {
         hint: `unset ${variable}`,

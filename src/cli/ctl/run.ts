@@ -8,6 +8,7 @@ import { readCompletionRequest } from '../argv.ts';
 import type { Invocation } from '../command.ts';
 import { describeError, exitStatusOf, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../flags.ts';
+import { assertHostFlag, readHostConnection } from '../host-flags.ts';
 import { endOutput, writeError, writeOut } from '../output.ts';
 import { styleOf } from '../style.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
@@ -15,7 +16,7 @@ import { openClient } from './connect.ts';
 import { Display } from './display.ts';
 import { exactArguments } from './exact-arguments.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
-import { CTL_FLAGS, ctlVariable, variablesAsFlags } from './global-flags.ts';
+import { CTL_FLAGS, ctlVariable, OWN_CTL_FLAGS, variablesAsFlags } from './global-flags.ts';
 import { ctlHelpText, printCtlCompletions } from './help.ts';
 import { checkCtlOperands, findCtlCommand, readCtlArguments } from './line.ts';
 import { CtlInput } from './stdin.ts';
@@ -45,7 +46,8 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
     }
     const read = (words: readonly string[]): Arguments =>
       readCtlArguments(words, { ...CTL_FLAGS, ...command.flags }, line.path.length);
-    const args = read([...variablesAsFlags(environment, read(argv).given), ...argv]);
+    const words = [...variablesAsFlags(environment, read(argv).given), ...argv];
+    const args = read([...(await hostAsFlags(read(words), environment)), ...words]);
     isDebug = args.flags.debug;
     if (isDebug) printSettings(args);
     checkCtlOperands(command.operands, args.operands);
@@ -57,6 +59,29 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
     if (error instanceof CtlError) return error.exitCode;
     return exitStatusOf(error) === 'interrupted' ? EXIT_CODES.interrupted : CTL_EXIT.failed;
   }
+}
+
+/** Returns the settings of the host's etcd that `--host` adds to the given ones. */
+async function hostAsFlags(
+  { flags, given }: Arguments,
+  environment: Invocation['environment'],
+): Promise<string[]> {
+  assertHostFlag(flags);
+  if (!flags.host) return [];
+  const { endpoint, caFile, certFile, keyFile, skipsVerify } = await readHostConnection({
+    flags,
+    environment,
+  });
+  const pair = given.has('cert') || given.has('key') ? {} : { cert: certFile, key: keyFile };
+  const own = {
+    endpoints: endpoint,
+    cacert: caFile,
+    ...pair,
+    'insecure-skip-tls-verify': skipsVerify || undefined,
+  };
+  return Object.entries(own).flatMap(([name, value]) =>
+    value === undefined || given.has(name) ? [] : `${flagText(name)}=${value}`,
+  );
 }
 
 async function runWithClient(
@@ -133,6 +158,6 @@ function printSettings({ flags, given }: Arguments): void {
     if (name === 'endpoints') value = flags.endpoints.join();
     if (name === 'password' || name === 'user')
       value = value.replace(name === 'user' ? /(?<=:).+/s : /.+/s, '***');
-    if (name !== 'help') writeError(`${ctlVariable(name)}=${value}\n`);
+    if (!OWN_CTL_FLAGS.includes(name)) writeError(`${ctlVariable(name)}=${value}\n`);
   }
 }

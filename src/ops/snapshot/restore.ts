@@ -57,6 +57,7 @@ import {
 } from './restore/directory.ts';
 import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
+import type { HostService } from './restore/next-steps.ts';
 import { isBehind, type OldMembers, readDirectoryCluster, readOldMembers } from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
 import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
@@ -79,6 +80,8 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pic
   disablesAuth?: boolean;
   isHashCheckSkipped?: boolean;
   layout?: PageLayout;
+  /** The service of this host, for the next steps. */
+  service?: HostService | undefined;
   /** Owner of the created files. */
   owner?: Owner | undefined;
   /** Accepted for compatibility and only logged. etcdkit does not use mmap. */
@@ -352,6 +355,7 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     snapshot: facts,
     token: plan.token,
     oldMembers: plan.oldMembers,
+    service: options.service,
     choices: {
       isAllMembers: 'allMembers' in options.target,
       isTokenRandom: options.token === undefined && hasOwnDefaults(options),

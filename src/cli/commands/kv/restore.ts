@@ -5,13 +5,14 @@ import { isLocalDirectory } from '../../../input/operand.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askedCluster } from '../../connection-flags.ts';
+import { askedCluster, askedOrHostCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
+import { assertHostFlag } from '../../host-flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { readUntil } from '../../until.ts';
 import {
   dryRunText,
@@ -51,6 +52,8 @@ const FLAGS = {
   'dry-run': SHARED_FLAGS['dry-run'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
   ...CONNECTION_FLAGS,
+  host: SHARED_FLAGS.host,
+  ...HOST_FLAGS,
 } as const satisfies Flags;
 
 export const restore = defineCommand({
@@ -80,8 +83,13 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const format = formatOf(call);
   const isSimple = format === 'simple';
-  const server = askedCluster(flags, call.environment);
-  if (!server) throw new UsageError('usage.arguments', `kv restore needs ${flagText('endpoints')}`);
+  assertHostFlag(flags);
+  const server = flags.host ? await askedOrHostCluster(call) : askedCluster(flags, call.environment);
+  if (!server)
+    throw new UsageError(
+      'usage.arguments',
+      `kv restore needs ${flagText('endpoints')} or ${flagText('host')}`,
+    );
   const options = {
     range: scanOf(keyRangeOf({ key, end: undefined }, { prefix: flags.prefix, 'from-key': false })),
     revision: flags.rev,

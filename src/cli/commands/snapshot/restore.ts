@@ -5,10 +5,11 @@ import type { RestoreOptions, RestoreTarget } from '../../../ops/snapshot/restor
 import { parseOwner } from '../../../ops/snapshot/restore/owner.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText, invalidValue } from '../../flags.ts';
+import { hostOptionsOf } from '../../host-flags.ts';
 import { writeReport } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { ETCDUTL_TRAITS } from '../../style.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { readUntil } from '../../until.ts';
@@ -63,6 +64,7 @@ const FLAGS = {
     kind: 'text',
     text: 'Set the owner, uid:gid or name (default: that of the input member or directory)',
   },
+  ...HOST_FLAGS,
   'initial-memory-map-size': {
     kind: 'integer',
     min: 0,
@@ -76,7 +78,7 @@ export const restore = defineCommand({
   name: 'snapshot restore',
   summary: 'Restore a backup to the data directory of a new cluster',
   detail:
-    'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl. Without --all-members, --name and --initial-cluster, the result is one member on localhost.',
+    'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl. Without --all-members, --name and --initial-cluster, the result is one member on localhost. The printed steps are those of this host. On a server of k3s or RKE2, it checks the backup and the token, prints their commands, and exits with 4.',
   operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
@@ -110,7 +112,12 @@ async function run(call: RestoreCall): Promise<void> {
   const options = readOptions(call);
   const context = await call.context();
   const { assertSpace, restoreSnapshot } = await import('../../../ops/snapshot/restore.ts');
-  const report = await restoreSnapshot(call.operands[0]!, options, context);
+  const { prepareHost } = await import('../../../ops/snapshot/restore-host.ts');
+  const asked = { ...hostOptionsOf(call), environment: call.environment };
+  const service = call.style.compat
+    ? undefined
+    : await prepareHost(call.operands[0]!, { ...options, ...asked }, context);
+  const report = await restoreSnapshot(call.operands[0]!, { ...options, service }, context);
   const format = call.flags['write-out'];
   const isJson = format === 'json' || format === 'jsonl';
   const printsWarnings = print && (format === 'simple' || isJson);

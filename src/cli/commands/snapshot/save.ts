@@ -1,17 +1,18 @@
 /** The `snapshot save` command. */
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askedServer } from '../../connection-flags.ts';
+import { askedOrHostCluster, askedServer } from '../../connection-flags.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { saveEntry, saveText } from './save-printer.ts';
 import { fetchEntry, fetchText } from './save-server-printer.ts';
 
 const FLAGS = {
   ...CONNECTION_FLAGS,
+  ...HOST_FLAGS,
   'data-dir': SHARED_FLAGS['data-dir'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
   output: {
@@ -31,7 +32,7 @@ export const save = defineCommand({
   name: 'snapshot save',
   summary: 'Save a backup from a running server or a stopped member',
   detail:
-    'Name the backup with --output or, as with etcdctl, as the argument. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
+    'Name the backup with --output or, as with etcdctl, as the argument. Without --endpoints and --data-dir, the etcd of this host is saved. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
   operands: { usage: '[output]', min: 0, max: 1, flag: 'output', upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
@@ -73,7 +74,10 @@ async function run(call: SaveCall): Promise<void> {
     else print({ entries: [saveEntry(report)] });
     return;
   }
-  const server = dataDir === undefined ? askedServer(call.flags, call.environment) : undefined;
+  const server =
+    dataDir === undefined
+      ? (askedServer(call.flags, call.environment) ?? (await askedOrHostCluster(call)))
+      : undefined;
   if (server === undefined) {
     throw new UsageError(
       'usage.arguments',

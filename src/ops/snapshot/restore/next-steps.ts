@@ -22,6 +22,19 @@ export interface NextStep {
   commands: string[];
 }
 
+/** The etcd service of the host on which the restore runs. The other hosts are assumed to be alike. */
+export interface HostService {
+  stop: readonly string[];
+  start: readonly string[];
+  /** The name of its member, if the settings have one. */
+  name: string | undefined;
+  dataDir: string;
+  /** Set if the WAL has a directory of its own. */
+  walDir: string | undefined;
+  /** `uid:gid`, unless etcd runs as root. */
+  owner: string | undefined;
+}
+
 interface Data {
   members: readonly RestoredMember[];
   databaseBytes: number;
@@ -34,8 +47,10 @@ interface Restored extends Data {
   token: string;
   /** Whether this run created the directories of all members in one place. */
   isAllMembers: boolean;
+  service?: HostService | undefined;
 }
 
+const STOP_TEXT = 'stop etcd on every old host, also on those that joined after the backup';
 const USUAL_DATA_DIR = '/var/lib/etcd';
 const KUBEADM_STOP = 'mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/  # with kubeadm, instead';
 const CLIENT_PORT = 2379;
@@ -73,8 +88,10 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const everywhere = members.length > 1 ? ' on every host' : '';
-  const stop = 'stop etcd on every old host, also on those that joined after the backup';
-  const steps: NextStep[] = [{ text: stop, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
+  // A member under another name, such as one on localhost for a look at the data, must not replace that of the host.
+  const own = locals.find(({ name }) => name === (restored.service?.name ?? 'default'));
+  if (restored.service && own) return serviceSteps(restored, restored.service, own);
+  const steps: NextStep[] = [{ text: STOP_TEXT, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
   if (isForOtherHosts(restored)) {
     const copies = locals.map(
       ({ dataDir, peerUrls }) =>
@@ -107,6 +124,47 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     ...steps,
     { text: `start the service${everywhere}; without a service, start etcd${tls}`, commands },
   ];
+}
+
+function serviceSteps({ members }: Restored, service: HostService, own: RestoredMember): NextStep[] {
+  const everywhere = members.length > 1 ? ' on every host' : '';
+  const [dataDir, walDir] = [service.dataDir, service.walDir].map((path) => path && pathArgument(path));
+  const isInPlace = resolve(own.dataDir!) === service.dataDir;
+  const aside = (path: string): string => `test ! -e ${path} || mv ${path} ${path}.old-$(date +%s)`;
+  const copyOf = (member: RestoredMember): string => {
+    const source = pathArgument(join(member.dataDir!, 'member'));
+    return member === own
+      ? `cp -a ${source} ${dataDir}/`
+      : `scp -rp ${source} ${hostOf(member.peerUrls[0]!)}:${dataDir}/`;
+  };
+  const remote = members.filter((member) => member.dataDir === undefined).map(({ name }) => name);
+  const restoredWal = hasSeparateWal(own) ? pathArgument(resolve(own.walDir!)) : `${dataDir}/member/wal`;
+  const wantedWal = walDir ?? `${dataDir}/member/wal`;
+  const moveWal = restoredWal === wantedWal ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
+  const chown =
+    service.owner === undefined ? [] : [`chown -R ${service.owner} ${dataDir}${walDir ? ` ${walDir}` : ''}`];
+  const steps = [
+    {
+      text: `${STOP_TEXT}${service.stop.length === 0 ? '; on this host it is stopped' : ''}`,
+      commands: [...service.stop],
+    },
+    ...(isInPlace
+      ? []
+      : [
+          {
+            text: `move the old data aside${everywhere}`,
+            commands: [aside(`${dataDir}/member`), `mkdir -p -m 700 ${dataDir}`],
+          },
+          {
+            text: 'copy the restored data to its host',
+            commands: members.filter((one) => one.dataDir !== undefined).map(copyOf),
+          },
+        ]),
+    ...(remote.length > 0
+      ? [{ text: `restore the same input on the hosts of ${remote.join(', ')}`, commands: [] }]
+      : []),
+  ];
+  return [...steps, { text: `start etcd${everywhere}`, commands: [...moveWal, ...chown, ...service.start] }];
 }
 
 function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean {

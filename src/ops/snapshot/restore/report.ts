@@ -7,7 +7,13 @@ import { compareMinor, parseVersion, type Version } from '../../../store/version
 import type { Bump } from './bump.ts';
 import { endsDowngrade } from './edits.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
-import { neededFlags, type NextStep, nextStepsOf, type RestoredMember } from './next-steps.ts';
+import {
+  type HostService,
+  neededFlags,
+  type NextStep,
+  nextStepsOf,
+  type RestoredMember,
+} from './next-steps.ts';
 import type { OldMembers } from './old-members.ts';
 import {
   choiceNotes,
@@ -83,11 +89,19 @@ type Facts = Omit<
 > & {
   choices: Choices;
   oldMembers: readonly OldMembers[];
+  service?: HostService | undefined;
   snapshot: { state: SchemaState; version: Version; revision: number };
   result: DatabaseResult;
 };
 
-export function makeReport({ snapshot, result, choices, oldMembers, ...given }: Facts): RestoreReport {
+export function makeReport({
+  snapshot,
+  result,
+  choices,
+  oldMembers,
+  service,
+  ...given
+}: Facts): RestoreReport {
   const { state, version, revision } = snapshot;
   const report: RestoreReport = {
     ...given,
@@ -110,7 +124,13 @@ export function makeReport({ snapshot, result, choices, oldMembers, ...given }: 
     ],
     nextSteps: given.isDryRun
       ? []
-      : nextStepsOf({ ...given, ...choices, oldMembers: state.members, databaseBytes: result.sizeBytes }),
+      : nextStepsOf({
+          ...given,
+          ...choices,
+          service,
+          oldMembers: state.members,
+          databaseBytes: result.sizeBytes,
+        }),
   };
   report.notes = [...choiceNotes(choices, report), ...notesOn(report, isDowngrading(state, report))];
   return report;

@@ -1,0 +1,143 @@
+/**
+ * Hands a restore over to k3s or RKE2. Their `--cluster-reset` also writes the CAs from the data to the disk and renames
+ * the member, so a directory from another tool does not work there. It needs the token with which the backup was made.
+ */
+import { createHash } from 'node:crypto';
+import { resolve } from 'node:path';
+import { isFile } from '../../bytes/disk/directory.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { recoverCommand } from '../../check/advice.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
+import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
+import { parseYaml } from '../../format/yaml.ts';
+import { RANCHER_UNITS, type RancherKind, rancherServerDirectory } from '../../host/readers/rancher.ts';
+import type { Root } from '../../host/root.ts';
+import type { Context } from '../../input/context.ts';
+import { openInput } from '../../input/input.ts';
+import { readOpenedState } from '../../state/state.ts';
+import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import { verifyOpened } from './verify.ts';
+
+const BOOTSTRAP_PREFIX = '/bootstrap/';
+const HASH_DIGITS = 12;
+
+export interface HandoverOptions {
+  kind: RancherKind;
+  root: Root;
+  /** Whether the caller has asked for a change of the data, such as an earlier point in time. */
+  isRewritten: boolean;
+  environment: Readonly<Record<string, string | undefined>>;
+}
+
+/**
+ * Verifies the backup and checks the token against it. Returns `restore.handover`, whose steps restore the cluster. Throws
+ * `restore.token`, and the damage of the backup. No error holds the token.
+ */
+export async function planHandover(
+  path: string,
+  options: HandoverOptions,
+  context: Context,
+): Promise<RefusedError> {
+  const { kind, root } = options;
+  using input = await openInput(path, {}, context);
+  const recover = `${recoverCommand(path, undefined)} -o rescued.db`;
+  const report = input.isFile ? await input.withDisplayPaths(verifyOpened(input)) : undefined;
+  const damage = report?.findings.find(countsAsDamage);
+  if (damage)
+    throw new (report!.verdict === 'DAMAGED' ? CorruptError : ToolError)(damage.code, damage.message, {
+      hint: recover,
+    });
+  const isReadable =
+    report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || path.endsWith('.zip'));
+  if (!isReadable || options.isRewritten) {
+    const text = 'write one first, with any --until, and restore that';
+    return new RefusedError(
+      'restore.handover',
+      `${kind} restores its etcd itself, from a plain or zipped backup`,
+      { steps: [{ text, command: recover }] },
+    );
+  }
+  const hashes = await readOpenedState(input, { report: () => {} }, async ({ rows }) => {
+    using keys = await KeyDirectory.read(rows, {
+      disk: context.disk,
+      pacer: new Pacer({ signal: context.signal }),
+    });
+    const found: string[] = [];
+    for (const { key } of keys.live()) {
+      const name = Buffer.from(key).toString('latin1');
+      if (name.startsWith(BOOTSTRAP_PREFIX)) found.push(name.slice(BOOTSTRAP_PREFIX.length));
+    }
+    return found;
+  });
+  const source = assertToken(path, hashes, options);
+  const unit = RANCHER_UNITS[kind];
+  const directory = pathArgument(root.resolve(`${rancherServerDirectory(kind)}/db`));
+  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false`;
+  const stopPods = kind === 'rke2' ? 'rke2-killall.sh && ' : '';
+  return new RefusedError(
+    'restore.handover',
+    `nothing was restored: ${kind} must do that itself. ${path} is good, and fits the token in ${source}`,
+    {
+      steps: [
+        { text: 'stop every server', command: `systemctl stop ${unit}` },
+        { text: 'restore on this server', command: reset },
+        { text: 'start this server', command: `systemctl start ${unit}` },
+        {
+          text: 'on each other server, which needs the URL of this one in its setting server',
+          command: `${stopPods}mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
+        },
+      ],
+    },
+  );
+}
+
+/** Returns the place of the token that the server would use. The key of the bootstrap data is named after its hash. */
+function assertToken(
+  path: string,
+  hashes: readonly string[],
+  { kind, root, environment }: HandoverOptions,
+): string {
+  if (hashes.length === 0)
+    throw new RefusedError(
+      'restore.token',
+      `${path} is not a backup of ${kind}: it has no key ${BOOTSTRAP_PREFIX}…`,
+      { hint: 'for a directory to inspect, pass --data-dir' },
+    );
+  const [variable, config, file] = [
+    `${kind.toUpperCase()}_TOKEN`,
+    `/etc/rancher/${kind}/config.yaml`,
+    `${rancherServerDirectory(kind)}/token`,
+  ];
+  const places = [
+    [variable, environment[variable]],
+    [root.resolve(config), tokenIn(root.read(config))],
+    [root.resolve(file), root.read(file)],
+  ] as const;
+  const [source, token] = places.find(([, text]) => text?.trim()) ?? [];
+  const hint = `export ${variable} with the token of the cluster that made the backup`;
+  if (source === undefined)
+    throw new RefusedError(
+      'restore.token',
+      `this host has no token in ${root.resolve(file)}, and the backup is useless without it`,
+      { hint },
+    );
+  const password = token!.trim().replace(/^K10[\da-f]*::[^:]*:/, '');
+  if (hashes.includes(createHash('sha256').update(password).digest('hex').slice(0, HASH_DIGITS)))
+    return source;
+  throw new RefusedError(
+    'restore.token',
+    `the token in ${source} does not fit ${path}, so ${kind} could not decrypt its certificates`,
+    { hint },
+  );
+}
+
+/** Returns undefined for an invalid file, because the error of the parser would quote it. */
+function tokenIn(config = ''): string | undefined {
+  try {
+    const { token } = (parseYaml(config, { logLevel: 'error' }) ?? {}) as { token?: unknown };
+    return typeof token === 'string' || typeof token === 'number' ? String(token) : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,82 @@
+/** Adapts a restore to the host on which it runs. */
+import { realpathSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { nearestExisting } from '../../bytes/disk/directory.ts';
+import { ToolError } from '../../errors.ts';
+import { type HostOptions, listServices } from '../../host/find.ts';
+import { dataDirOf, type Host, isRancher, settingPath } from '../../host/host.ts';
+import { RANCHER_UNITS, type RancherKind, rancherServerDirectory } from '../../host/readers/rancher.ts';
+import { Root } from '../../host/root.ts';
+import type { Context } from '../../input/context.ts';
+import type { HandoverOptions } from './handover.ts';
+import type { RestoreOptions } from './restore.ts';
+import type { HostService } from './restore/next-steps.ts';
+
+type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
+
+/**
+ * Returns the service of the host's etcd, if there is exactly one. For k3s and RKE2 it throws `restore.handover`, unless
+ * the target is a data directory of its own elsewhere.
+ */
+export async function prepareHost(
+  path: string,
+  options: Options,
+  context: Context,
+): Promise<HostService | undefined> {
+  const root = new Root(options.root);
+  const hosts = servicesIfReadable(root).filter(({ kind, source }) =>
+    [undefined, kind, source].includes(options.installation),
+  );
+  const { target, environment } = options;
+  const isAllMembers = 'allMembers' in target;
+  const directory = isAllMembers ? target.allMembers : target.dataDir;
+  const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
+  const isTarget = (kind: RancherKind): boolean =>
+    directory !== undefined && `${realPathOf(directory)}/`.includes(`/rancher/${kind}/server/db/`);
+  const isInstalled = (kind: RancherKind): boolean =>
+    hosts.length === 1
+      ? hosts[0]!.kind === kind
+      : hosts.length === 0 && root.list(`${rancherServerDirectory(kind)}/..`).includes('server');
+  const kind =
+    kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
+  if (kind !== undefined) {
+    const { planHandover } = await import('./handover.ts');
+    const isRewritten = options.until !== undefined || options.targetVersion !== undefined;
+    throw await planHandover(path, { kind, root, environment, isRewritten }, context);
+  }
+  const [host] = hosts;
+  const isUsable = hosts.length === 1 && !isRancher(host!) && host!.settings.values.size > 0;
+  return isUsable ? serviceOf(host!) : undefined;
+}
+
+/** A restore must also work for a user who may not read the settings. */
+function servicesIfReadable(root: Root): Host[] {
+  try {
+    return listServices(root);
+  } catch (error) {
+    if (error instanceof ToolError) return [];
+    throw error;
+  }
+}
+
+function realPathOf(path: string): string {
+  try {
+    const existing = nearestExisting(resolve(path));
+    return join(realpathSync(existing), relative(existing, resolve(path)));
+  } catch {
+    // The restore reports an unusable target.
+    return resolve(path);
+  }
+}
+
+function serviceOf(host: Host): HostService {
+  const { account, service, settings } = host;
+  return {
+    stop: service!.stop,
+    start: service!.start,
+    name: settings.values.get('name')?.text,
+    dataDir: dataDirOf(host),
+    walDir: settingPath(host, 'wal-dir'),
+    owner: account && account.uid !== 0 ? `${account.uid}:${account.gids[0]}` : undefined,
+  };
+}

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { ToolError } from '../../../src/errors.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
+import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
+import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
+import { hostTree } from '../../support/host-trees.ts';
+
+const PASSWORD = 'hunter2';
+const HASH = createHash('sha256').update(PASSWORD).digest('hex').slice(0, 12);
+const backupWith = (key: string): Uint8Array => sealed(buildDatabase({ records: [put(2, key)] }));
+
+interface Case {
+  token?: string;
+  backup?: Uint8Array;
+  target?: (server: string) => RestoreTarget;
+  environment?: Record<string, string>;
+}
+
+for (const kind of ['k3s', 'rke2']) {
+  async function outcomeOf(t: TestContext, given: Case): Promise<string> {
+    const server = `var/lib/rancher/${kind}/server`;
+    const {
+      token = `K10abc::server:${PASSWORD}\n`,
+      backup = backupWith(`/bootstrap/${HASH}`),
+      environment = {},
+    } = given;
+    const root = hostTree(t, {
+      [`${server}/db/etcd/config`]: 'name: a',
+      [`${server}/token`]: token,
+      'b.db': backup,
+    });
+    const target = given.target?.(join(root, server)) ?? { allMembers: 'out' };
+    return await prepareHost(join(root, 'b.db'), { root, target, environment }, plainContext()).then(
+      () => 'restores',
+      (error: unknown) => {
+        assert.ok(error instanceof ToolError);
+        assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
+        return `${error.code}${error.hint?.includes(`${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db`) ? ' with reset' : ''}`;
+      },
+    );
+  }
+
+  const CASES: ReadonlyArray<[title: string, Case, outcome: string]> = [
+    ['the right token', {}, 'restore.handover with reset'],
+    [
+      'a target in its directory',
+      { target: (server) => ({ dataDir: join(server, 'db/etcd') }) },
+      'restore.handover with reset',
+    ],
+    ['a target elsewhere', { target: () => ({ dataDir: 'copy.etcd' }) }, 'restores'],
+    ['another token', { token: 'hunter3' }, 'restore.token'],
+    ['no token', { token: '' }, 'restore.token'],
+    [
+      'the right token in a variable',
+      { token: 'hunter3', environment: { [`${kind.toUpperCase()}_TOKEN`]: PASSWORD } },
+      'restore.handover with reset',
+    ],
+    ['the backup of another program', { backup: backupWith('key') }, 'restore.token'],
+    ['a damaged backup', { backup: backupWith(`/bootstrap/${HASH}`).fill(1, -4) }, 'backup.digest'],
+  ];
+  for (const [title, given, outcome] of CASES)
+    test(`${kind} with ${title}: ${outcome}`, async (t) => assert.equal(await outcomeOf(t, given), outcome));
+}
