@@ -176,8 +176,9 @@ function prelude(home: string): string {
   const systemd = page.split('\n## systemd\n')[1]!;
   return [
     `cd ${argument(home)}`,
-    `etcdkit() { ${commandLine([process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')])} "$@"; }`,
     // The default limits are too short for a busy machine. A later flag overrides them.
+    'etcdkit() { if [ "$1" = ctl ]; then shift; set -- ctl --dial-timeout=60s --command-timeout=60s "$@"; fi',
+    `  ${commandLine([process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')])} "$@"; }`,
     `etcdctl() { ${argument(file)} etcdctl --dial-timeout=60s --command-timeout=60s "$@"; }`,
     `etcdutl() { ${argument(file)} etcdutl "$@"; }`,
     'systemctl() { echo "$*" >&3; read -r code <&3; return "$code"; }',
