@@ -251,15 +251,19 @@ function gardenerBackups(
   ];
 }
 
+/** Returns whether the names decide the order. A copy or an upload gives the files new times in any order. */
+export function areNamedByTime(backups: ReadonlyArray<{ path: string }>, nowMs: number): boolean {
+  return backups.every(({ path }) => timeInName(path) <= nowMs + CLOCK_SKEW_MS + ZONE_OFFSET_MS_MAX);
+}
+
 /**
  * Orders backups from oldest to newest. An unknown time comes last. `postdated` are those with a time in the future, which can
  * be the newest or not.
  */
 function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
   const latestMs = Date.now() + CLOCK_SKEW_MS;
-  // A copy or an upload gives the files new times in any order, so the names decide if they can.
   const named = new Map(backups.map((backup) => [backup, timeInName(backup.path)]));
-  const isNamed = [...named.values()].every((time) => time <= latestMs + ZONE_OFFSET_MS_MAX);
+  const isNamed = areNamedByTime(backups, Date.now());
   const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number => modifiedMs;
   const isPostdated = (backup: ListedBackup): boolean => !isNamed && timeOf(backup) > latestMs;
   const compare = (a: ListedBackup, b: ListedBackup): number =>

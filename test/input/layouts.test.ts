@@ -104,6 +104,7 @@ for (const writer of Object.keys(LAYOUTS).filter((one) => one !== 'plain'))
     const path = join(folder, Object.keys(newer)[0]!);
     utimesSync(path, 1, 1);
     assert.equal((await verifyAll([folder], { newest: 1 })).backups[0]!.path, path);
+    assert.equal((await verifyAll([folder])).newest!.path, path);
   });
 
 test('orders names of different time zones', async (t) => {

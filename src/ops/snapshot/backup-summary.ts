@@ -4,7 +4,13 @@ import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
-import { CLOCK_SKEW_MS, type ListedBackup, type SkippedFile } from '../../input/backup-list.ts';
+import {
+  areNamedByTime,
+  CLOCK_SKEW_MS,
+  type ListedBackup,
+  type SkippedFile,
+} from '../../input/backup-list.ts';
+import { timeInName } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 
 /**
@@ -102,7 +108,11 @@ interface SummaryOptions {
 export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
   const { nowMs, maxAgeMs, skipped = [] } = options;
   // If two files have the same time, the later name counts as newer.
-  const byTime = checked.toReversed().sort((a, b) => (b.modifiedMs ?? 0) - (a.modifiedMs ?? 0));
+  const isNamed = areNamedByTime(checked, nowMs);
+  const timeOf = ({ path }: CheckedBackup): number => (isNamed ? timeInName(path) : 0);
+  const byTime = checked
+    .toReversed()
+    .sort((a, b) => timeOf(b) - timeOf(a) || (b.modifiedMs ?? 0) - (a.modifiedMs ?? 0));
   const postdated = byTime.filter(({ modifiedMs = 0 }) => modifiedMs > nowMs + CLOCK_SKEW_MS);
   const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
   const [newest] = dated;
