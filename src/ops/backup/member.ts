@@ -6,6 +6,7 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
+const SAMPLES_MAX = 5;
 
 export interface HealthyMember {
   endpoint: string;
@@ -139,7 +140,7 @@ async function rankByAgreement(
   members: HealthyMember[],
   signal: AbortSignal | undefined,
 ): Promise<Record<'ranked' | 'rivals', HealthyMember[]>> {
-  const commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
+  let commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
   const sampleOf = async (member: HealthyMember): Promise<Sample> => {
     const sample: Sample = { member, revision: undefined, hashed: undefined };
     await withClient({ ...server, endpoint: member.endpoint, fallbacks: [] }, signal, async (client) => {
@@ -150,7 +151,16 @@ async function rankByAgreement(
     }).catch(failureOfMember);
     return sample;
   };
-  const samples = await Promise.all(members.map(sampleOf));
+  let samples = await Promise.all(members.map(sampleOf));
+  // A compaction can come between the hashes, or remove their revision.
+  for (
+    let count = 1;
+    count < SAMPLES_MAX && samples.some((one) => compareSamples(one, samples[0]!) === 'unknown');
+    count++
+  ) {
+    commonRevision = BigInt(Math.min(...samples.map(({ revision, member }) => revision ?? member.revision)));
+    samples = await Promise.all(members.map(sampleOf));
+  }
   const distinct = [...new Map(samples.map((one) => [one.member.memberId, one])).values()];
   const countOf = (own: Sample, wanted: 'same' | 'different'): number =>
     distinct.filter(
