@@ -11,6 +11,9 @@ import { type Host, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { isSwitchedOn, settingList } from './settings/launch.ts';
 
+/** Object ids of extended key usages (RFC 5280). */
+const ANY_USAGE = '2.5.29.37.0';
+const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 const CHAIN_LENGTH_MAX = 8;
 
@@ -105,9 +108,11 @@ export function readPairFiles(host: Host): PairFile[] {
 export const isValidAt = (certificate: X509Certificate, timeMs: number): boolean =>
   Date.parse(certificate.validFrom) <= timeMs && timeMs <= Date.parse(certificate.validTo);
 
-/** Returns whether a leaf may log in as a client. */
-export const isForClients = ({ keyUsage }: X509Certificate): boolean =>
-  keyUsage?.includes(CLIENT_AUTH) ?? true;
+const allows = ({ keyUsage }: X509Certificate, usage: string): boolean =>
+  keyUsage?.some((one) => one === usage || one === ANY_USAGE) ?? true;
+
+export const isForClients = (leaf: X509Certificate): boolean => allows(leaf, CLIENT_AUTH);
+export const isForServers = (leaf: X509Certificate): boolean => allows(leaf, SERVER_AUTH);
 
 /**
  * Returns the certificates from a leaf to one in `authorities`, or undefined if there is no such chain. Dates only

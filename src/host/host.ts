@@ -27,8 +27,10 @@ export interface ClientFiles {
 export type ManifestFault =
   | { kind: 'invalid'; reason: string }
   | { kind: 'missing' }
-  | { kind: 'moved' }
-  | { kind: 'doubled'; others: string[] };
+  /** `isCertain` is false if the name of the file suggests an old copy. */
+  | { kind: 'moved'; isCertain: boolean }
+  /** `isCertain` is false if the manifests use different data, and none of it is in use. */
+  | { kind: 'doubled'; others: string[]; isCertain: boolean };
 
 /** The commands that control etcd. */
 export interface Service {

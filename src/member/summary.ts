@@ -26,6 +26,7 @@ export interface MemberSummary {
   schema?: SchemaState;
   revision?: number;
   sizeBytes?: number;
+  isDatabaseMissing?: boolean;
   /** The reason why this process may not read a file. */
   accessError?: string;
 }
@@ -98,7 +99,7 @@ function readWalPart(walDir: string): Pick<MemberSummary, 'wal' | 'memberId' | '
 }
 
 function readDatabasePart(path: string): Partial<MemberSummary> {
-  if (!isThere(path)) return {};
+  if (!isThere(path)) return { isDatabaseMissing: true };
   using database = openDatabase(path, () => {});
   const schema = schemaOfBolt(database.bolt, () => {});
   return { schema, sizeBytes: database.source.size, revision: newestRevision(database.bolt) };

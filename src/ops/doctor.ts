@@ -18,7 +18,7 @@ import {
   type GatherOptions,
   type HostFacts,
 } from '../host/doctor/facts.ts';
-import { doctorCommand, type RemedyStep, startSteps, step } from '../host/doctor/remedies.ts';
+import { doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import { dataDirOf, type HostKind, settingPath } from '../host/host.ts';
 import { settingList } from '../host/settings/launch.ts';
@@ -73,7 +73,10 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
       progress: progress?.('verifying'),
     });
   }
-  if (!explainsExit(diagnose(facts))) await addHashes(facts, gathering, context);
+  // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
+  const early = diagnose(facts);
+  if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
+    await addHashes(facts, gathering, context);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return reportOf(facts, diagnose(facts));
@@ -169,5 +172,5 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     ...(data.wal === 'absent' ? ['it has no WAL'] : []),
   ];
   const isKnown = machine !== undefined && data.accessError === undefined;
-  return { facts: known, lastError, steps: isKnown ? startSteps(facts) : [] };
+  return { facts: known, lastError, steps: isKnown ? restartSteps(facts) : [] };
 }

@@ -1,6 +1,6 @@
 /** Causes each fault in a cluster of real etcd. `doctor` must name it first, and its commands must repair the cluster. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
@@ -137,6 +137,27 @@ test(
     assert.doesNotMatch(text, /member remove|member add|mv /);
   },
 );
+
+for (const [title, change] of Object.entries({
+  'were wiped': (node: Node) => rmSync(join(node.dataDir, 'member'), { recursive: true }),
+  'were forced into a new cluster without its last write': (node: Node) =>
+    node.configure({ 'force-new-cluster': 'true' }),
+}))
+  test(`does not replace a member whose peers ${title}`, { skip: fullOnly || skip }, async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a, b, c] = site.nodes;
+    await c.stop('SIGTERM');
+    await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
+    await a.stop('SIGTERM');
+    await b.stop();
+    const restarted = title === 'were wiped' ? [b, c] : [c];
+    for (const node of restarted) (change(node), node.start());
+    await c.untilServing();
+    for (let count = 0; count < 30; count++) await succeeded(c.etcdctl('put', 'new', 'x'));
+    const { stdout } = await a.shell(doctorOf(a));
+    assert.match(stdout, /may have writes that the cluster lacks/);
+    assert.doesNotMatch(stdout, /member remove|member add|mv /);
+  });
 
 test('the other commands take their settings from a kubeadm host', { skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6', { 'experimental-initial-corrupt-check': 'true' });

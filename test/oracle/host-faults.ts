@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import {
   chownSync,
   copyFileSync,
+  cpSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -210,6 +211,23 @@ export const HOST_FAULTS: readonly HostFault[] = [
         /ready to serve/,
         RUNS,
       )(a, site).then(() => untilCalled(a)),
+  },
+  {
+    id: 'copied-data',
+    title: 'the data directory of another member',
+    async cause(a, { nodes: [, , c] }) {
+      await Promise.all([a.stop(), c.stop('SIGTERM')]);
+      wipe(a);
+      cpSync(join(c.dataDir, 'member'), join(a.dataDir, 'member'), { recursive: true });
+      c.start();
+      await c.untilServing();
+    },
+  },
+  {
+    id: 'certificate-mismatch',
+    title: 'a server certificate only for clients',
+    cause: (a) => a.issue('server', { usages: ['clientAuth'] }),
+    repairs: ['kubeadm'],
   },
   {
     id: 'address-changed',

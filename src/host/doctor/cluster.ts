@@ -79,9 +79,9 @@ const DISTRUST: Readonly<Record<string, string>> = {
 /** Returns the started members and the voters that have not answered for this cluster. */
 export function absenteesOf(facts: HostFacts): Absentee[] {
   const clusterId = facts.own.peer?.clusterId ?? facts.data.clusterId;
-  const others = membersOf(facts).filter(
-    (one) => one.id !== ownIdOf(facts) && (hasStarted(one) || !one.isLearner),
-  );
+  const isOwn = ({ id, peerUrls }: Member): boolean =>
+    id === ownIdOf(facts) || peerUrls.some((url) => facts.ownUrls.includes(url));
+  const others = membersOf(facts).filter((one) => !isOwn(one) && (hasStarted(one) || !one.isLearner));
   return others.flatMap((member) => {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
     if (answers.some((one) => one.clusterId === clusterId && one.distrust === undefined)) return [];
@@ -90,7 +90,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
       distrust !== undefined
         ? (DISTRUST[distrust] ?? 'its certificate is not from the CA of this member')
         : other === undefined
-          ? (failure?.reason ?? 'it has the URL of this member')
+          ? (failure?.reason ?? 'it was not asked')
           : `it is a member of another cluster, ${formatId(other)}`;
     return {
       member,
@@ -115,6 +115,20 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
   }
   return voters.length < quorumOf(cluster.members)
     ? 'the others are not a quorum without this member'
+    : undefined;
+}
+
+/** Returns the evidence that this member may have writes which the cluster lacks, if there is any. */
+export function evidenceOfLaterWrites({ data, own }: HostFacts, cluster: ClusterView): string | undefined {
+  const revision = own.metrics?.revision ?? data.revision ?? 0;
+  const revisions = cluster.peers.flatMap(({ metrics }) => metrics?.revision ?? []);
+  if (revisions.length > 0 && revision > Math.max(...revisions))
+    return `it is at revision ${revision}, and the others only at ${Math.max(...revisions)}`;
+  // The same settings give a cluster that is created again the same ids.
+  const isForgotten =
+    data.wal === 'used' && cluster.own !== undefined && cluster.own.name !== '' && !hasStarted(cluster.own);
+  return isForgotten
+    ? 'the others have never seen it start, so their cluster is newer than its data'
     : undefined;
 }
 

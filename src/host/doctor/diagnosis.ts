@@ -16,7 +16,7 @@ import { stepsFor } from './remedies.ts';
 type Effect = 'start' | 'cause' | 'warning';
 
 /** The ids of the faults after which the member must join anew. */
-const IDENTITY = ['other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
+const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
@@ -36,7 +36,8 @@ const CHECKS = [
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
-  ['other-cluster', 'cause', membership.checkClusterId, ...SETUP],
+  ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
+  ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
   ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
   ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
   ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
@@ -67,6 +68,7 @@ const CHECKS = [
   ],
   ['peer-url-changed', 'cause', membership.checkPeerUrl, ...IDENTITY],
   ['no-quorum', 'cause', membership.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
+  ['client-url', 'cause', membership.checkClientUrls, ...CERTIFICATES, ...IDENTITY],
   ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
   ['slow-disk', 'cause', machine.checkSlowDisk],
   ['killed', 'cause', data.checkKills],
@@ -127,7 +129,13 @@ export function diagnose(facts: HostFacts): Diagnosis {
 
 /** Returns whether the causes show why etcd exits, so that its files need no full check. */
 export function explainsExit({ causes }: Diagnosis): boolean {
-  const others: readonly CauseId[] = ['manifest-invalid', 'tls-file', 'other-cluster', 'nested-restore'];
+  const others: readonly CauseId[] = [
+    'manifest-invalid',
+    'tls-file',
+    'copied-data',
+    'other-cluster',
+    'nested-restore',
+  ];
   const endsStart = (id: CauseId): boolean =>
     id !== 'manifest-moved' && CHECKS.some((row) => row[0] === id && row[1] === 'start');
   return causes.some(({ id }) => others.includes(id) || endsStart(id));

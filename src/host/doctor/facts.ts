@@ -14,10 +14,11 @@ import type { MinorVersion } from '../../store/versions.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
-import { initialMembersOf, settingList } from '../settings/launch.ts';
+import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { type MachineFacts, readHostVersion, readMachine } from './machine.ts';
 import {
   type Access,
+  askClientPort,
   askHash,
   askHealth,
   askMetrics,
@@ -54,6 +55,8 @@ export interface HostFacts {
   denials: Denial[];
   disks: DiskSpace[];
   data: MemberSummary;
+  /** Set if the data is that of another member. `data` then has no member id. */
+  copiedFrom: Member | undefined;
   nested: NestedMember | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
@@ -67,6 +70,8 @@ export interface HostFacts {
     peer?: PeerAnswer | undefined;
     metrics?: MemberMetrics | undefined;
     health?: Awaited<ReturnType<typeof askHealth>>;
+    /** The advertised client URLs that do not answer. */
+    clientFailures?: Array<ProbeFailure & { url: string }>;
     /** The reason why there are no metrics. */
     failure?: ProbeFailure | undefined;
   };
@@ -108,7 +113,10 @@ export function accessOf(
 export async function gatherFacts(host: Host, options: GatherOptions): Promise<HostFacts> {
   const pairs = readPairFiles(host);
   const paths = { memberDir: join(dataDirOf(host), MEMBER_DIRECTORY), walDir: hostWalDirOf(host) };
-  const data = readMemberSummary(paths);
+  const summary = readMemberSummary(paths);
+  const copiedFrom = findOtherOwner(host, summary);
+  const { memberId: _, ...anonymous } = summary;
+  const data: MemberSummary = copiedFrom ? anonymous : summary;
   const listed = data.schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
   const storedUrls = listed.length > 0 ? listed : listPastPeerUrls(paths);
   const machine = host.root.isForeign ? undefined : await readMachine(host);
@@ -124,6 +132,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
     denials: findDenials(host, pairs),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
+    copiedFrom,
   };
 
   const access = accessOf(pairs, options);
@@ -161,6 +170,15 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
   };
 }
 
+/** Returns the owner of the WAL, if the settings are those of another member of its cluster. */
+function findOtherOwner({ settings }: Host, { schema, memberId }: MemberSummary): Member | undefined {
+  const [name, urls] = [settingText(settings, 'name'), settingList(settings, 'initial-advertise-peer-urls')];
+  const owner = schema?.members.find(({ id }) => id === memberId);
+  const isThisHost = (member: Member): boolean =>
+    member.name === name && member.peerUrls.some((url) => urls.includes(url));
+  return owner && !isThisHost(owner) && schema!.members.some(isThisHost) ? owner : undefined;
+}
+
 function askOwnPeerPort({ settings }: Host, access: Access): Promise<PeerAnswer> {
   const [url = ''] = settingList(settings, 'listen-peer-urls');
   return askPeer(dialUrlOf(url), { ...access, authorities: undefined });
@@ -170,8 +188,14 @@ function askOwnPeerPort({ settings }: Host, access: Access): Promise<PeerAnswer>
 async function askOwn({ settings }: Host, access: Access): Promise<HostFacts['own']> {
   const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
   const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
-  const [metrics, health] = await Promise.all([askMetrics(url, access), askHealth(url, access)]);
-  return 'hasLeader' in metrics ? { metrics, health } : { failure: metrics, health };
+  const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
+  const [metrics, health, ...failures] = await Promise.all([
+    askMetrics(url, access),
+    askHealth(url, access),
+    ...advertised.map((one) => askClientPort(one, access)),
+  ]);
+  const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
+  return 'hasLeader' in metrics ? { metrics, health, clientFailures } : { failure: metrics, health };
 }
 
 interface Known extends Pick<HostFacts, 'host' | 'data' | 'ownUrls' | 'storedUrls'> {

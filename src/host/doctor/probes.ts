@@ -189,6 +189,8 @@ export interface MemberMetrics {
   /** Number of syncs of the WAL since the start, and of those that took more than a second. */
   syncCount: number;
   slowSyncCount: number;
+  /** Whether users or roles were ever changed, so that authentication may be on. */
+  hasUsers: boolean;
 }
 
 export async function askMetrics(url: string, access: Access): Promise<MemberMetrics | ProbeFailure> {
@@ -204,6 +206,7 @@ export async function askMetrics(url: string, access: Access): Promise<MemberMet
   return {
     id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
     hasLeader: valueOf('server_has_leader') === 1,
+    hasUsers: valueOf('debugging_auth_revision') > 1,
     revision: valueOf('debugging_mvcc_current_revision'),
     compactRevision: valueOf('debugging_mvcc_compact_revision'),
     sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),
@@ -223,6 +226,12 @@ export async function askHealth(
   return health === undefined
     ? undefined
     : { isHealthy: health === 'true', reason: /"reason":"([^"]*)"/.exec(body)?.[1] ?? '' };
+}
+
+/** Returns why a client cannot use a client URL, or undefined if it can. */
+export async function askClientPort(url: string, access: Access): Promise<ProbeFailure | undefined> {
+  const { answer, failure } = await ask(url, { path: '/version' }, access);
+  return answer ? undefined : failure;
 }
 
 /** Returns the hash of the keys up to a revision, as the members ask each other for it. */

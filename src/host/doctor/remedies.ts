@@ -12,6 +12,7 @@ import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 import {
   type ClusterView,
   endpointsOfOthers,
+  evidenceOfLaterWrites,
   hasStarted,
   nameOfMember,
   obstacleToReplacing,
@@ -41,10 +42,10 @@ export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = [
 }
 
 /** Returns the step without which `ctl` is not allowed to change a cluster with authentication. */
-export function loginSteps({ data }: HostFacts): RemedyStep[] {
-  return data.schema?.isAuthEnabled
-    ? [step('The cluster has users. Export ETCDCTL_USER=root and ETCDCTL_PASSWORD.')]
-    : [];
+export function loginSteps({ data, peers }: HostFacts): RemedyStep[] {
+  // A member without its data does not know whether authentication is on.
+  const mayBeOn = data.schema?.isAuthEnabled || peers.some(({ metrics }) => metrics?.hasUsers);
+  return mayBeOn ? [step('If authentication is on, export ETCDCTL_USER=root and ETCDCTL_PASSWORD.')] : [];
 }
 
 export function stopSteps({ host: { service }, machine }: HostFacts): RemedyStep[] {
@@ -152,7 +153,20 @@ export function promoteCommand(ctl: string, url: string): string {
 }
 
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */
-export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] {
+export function replaceSteps(
+  facts: HostFacts,
+  cluster: ClusterView | undefined,
+  laterWrites?: string,
+): RemedyStep[] {
+  const later = laterWrites ?? (cluster && evidenceOfLaterWrites(facts, cluster));
+  if (later !== undefined) {
+    return [
+      step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
+      step(
+        'Decide which data is right. To keep that of this member, follow docs/recovery/quorum-lost.md. To give it up, follow docs/recovery/corrupt-member.md.',
+      ),
+    ];
+  }
   const obstacle = obstacleToReplacing(cluster);
   if (obstacle !== undefined) {
     return [

@@ -3,9 +3,10 @@ import { statSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile, isThere } from '../../bytes/disk/directory.ts';
+import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
-import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { parseYaml } from '../../format/yaml.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type ClientFiles,
@@ -112,10 +113,24 @@ function manifestsIn(root: Root, directory: string, isWanted: (name: string) => 
 /** Returns the static pod that the kubelet runs or cannot read, if there is one. */
 export function readStaticPod(root: Root): Host[] {
   const loaded = manifestsIn(root, MANIFESTS, (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST);
-  const path = root.read(MANIFEST) === undefined ? loaded[0] : MANIFEST;
-  if (path === undefined) return [];
+  if (loaded.length <= 1 || (!loaded.includes(MANIFEST) && root.read(MANIFEST) !== undefined)) {
+    const path = root.read(MANIFEST) === undefined ? loaded[0] : MANIFEST;
+    return path === undefined ? [] : [hostAt(root, path, undefined)];
+  }
+  // The manifest whose data is in use is the current one, whatever its name.
+  const databaseOf = (path: string): string =>
+    memberDatabaseOf(`${dataDirOf(hostAt(root, path, undefined))}/member`);
+  const used = loaded.filter((path) => isLockedByOther(databaseOf(path)));
+  const candidates = used.length > 0 ? used : loaded;
+  const path = candidates.includes(MANIFEST) ? MANIFEST : candidates[0]!;
   const others = loaded.filter((one) => one !== path).map((one) => root.resolve(one));
-  return [hostAt(root, path, others.length > 0 ? { kind: 'doubled', others } : undefined)];
+  return [
+    hostAt(root, path, {
+      kind: 'doubled',
+      others,
+      isCertain: new Set(candidates.map(databaseOf)).size === 1,
+    }),
+  ];
 }
 
 /** Returns the static pod whose manifest has left its directory, unless the API server uses another etcd. */
@@ -138,7 +153,10 @@ export function readStoppedPod(root: Root): Host[] {
         : [],
     )
     .sort((a, b) => changedMs(b) - changedMs(a));
-  if (moved.length > 0) return [hostAt(root, moved[0]!, { kind: 'moved' })].filter(isUsed);
+  if (moved.length > 0)
+    return [
+      hostAt(root, moved[0]!, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(moved[0]!) }),
+    ].filter(isUsed);
   return servers && isUsed() && isThere(root.resolve(`${PKI}/peer.crt`))
     ? [hostAt(root, MANIFEST, { kind: 'missing' })]
     : [];
@@ -178,7 +196,7 @@ function serviceOf(host: Host): Service {
   const isStopped = host.manifestFault?.kind === 'moved';
   const stoppedPath = isStopped ? source : freePathFor(root, basename(source));
   // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
-  const database = posix.join(dataDirOf(host), MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME);
+  const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
   const wait = isFile(database) ? [`flock ${pathArgument(database)} true`] : [];
   return {
     stop: isStopped ? [] : [move(source, stoppedPath), ...wait],

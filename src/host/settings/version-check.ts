@@ -85,6 +85,12 @@ export function launchErrorsOf(settings: EtcdSettings): string[] {
   });
   const listens = values.get('listen-client-urls');
   const isUnadvertised = !file && listens !== undefined && !values.has('advertise-client-urls');
+  const [heartbeatMs, electionMs] = [
+    Number(values.get('heartbeat-interval')?.text ?? 100),
+    Number(values.get('election-timeout')?.text ?? 1000),
+  ];
+  if (5 * heartbeatMs > electionMs || electionMs > 50_000)
+    invalid.push('election-timeout must be from five times heartbeat-interval to 50000');
   return [
     ...errors,
     ...invalid,
@@ -101,6 +107,10 @@ function expectedForm(name: ServeFlag, text: string): string | undefined {
     return typeof parseDuration(text) === 'number' ? undefined : 'a duration with a unit';
   if (name === 'initial-cluster-state')
     return ['', 'new', 'existing'].includes(text) ? undefined : 'new or existing';
+  if (name === 'auto-compaction-retention')
+    return /^\d*$/.test(text) || typeof parseDuration(text) === 'number'
+      ? undefined
+      : 'a number, or a duration in h, m or s';
   if (!name.endsWith('-urls') || text === '') return undefined;
   try {
     const urls = parseUrls(text.split(','), (message) => new UsageError('usage', message));

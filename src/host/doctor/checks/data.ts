@@ -7,9 +7,11 @@ import { formatId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { formatMinor } from '../../../store/versions.ts';
+import { hostConnectionOf } from '../../certificates.ts';
 import { dataDirOf } from '../../host.ts';
 import { settingText } from '../../settings/launch.ts';
 import {
+  absenteesOf,
   clustersOf,
   endpointsOfOthers,
   membersOf,
@@ -45,15 +47,7 @@ function repairSteps(facts: HostFacts): RemedyStep[] {
     facts.data.clusterId === undefined ? clustersOf(facts).find(({ own }) => own) : ownClusterOf(facts);
   if (!cluster && facts.machine && facts.peers.length === 0 && facts.storedUrls.length > 0)
     return recoverSteps(facts);
-  const behind = cluster?.peers.every(
-    ({ metrics }) => metrics && metrics.revision < (facts.data.revision ?? 0),
-  );
-  if (behind)
-    return [
-      step(
-        'This member has a higher revision than the others. Keep its files, and follow docs/recovery/no-valid-backup.md.',
-      ),
-    ];
+
   if (cluster || facts.peers.length > 0) return replaceSteps(facts, cluster);
   return [
     step(`If this member has peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`),
@@ -86,7 +80,19 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
   };
 }
 
-export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
+export const checkDatabase: HostCheck = (facts) => {
+  const { isRunning, data, host } = facts;
+  if (!isRunning || !data.isDatabaseMissing || data.wal !== 'used') return damageIn(facts, 'database');
+  return {
+    summary: 'the database was deleted',
+    proof: [`etcd runs, but ${dataDirOf(host)} has no member/snap/db`],
+    steps: [
+      step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`),
+      ...(membersOf(facts).length > 1 ? repairSteps(facts) : [step('Restore it with etcdkit restore.')]),
+    ],
+    avoid: 'Do not restart etcd: only its open file has the data.',
+  };
+};
 export const checkWalDamage: HostCheck = (facts) => damageIn(facts, 'WAL');
 
 export const checkStartObstacle: HostCheck = ({ verify, version, host }) => {
@@ -142,7 +148,9 @@ export const checkDivergence: HostCheck = (facts) => {
       ? [step('Clear the alarm', `${ctlCommand(facts, endpointsOfOthers(cluster!))} alarm disarm`)]
       : [];
   const replace = replaceSteps(facts, cluster);
-  const isComplete = replace.at(-1)!.commands[0] !== doctorCommand(facts);
+  const isComplete = replace.some(({ commands }) =>
+    commands.some((one) => one === facts.host.service?.start[0]),
+  );
   const unresolved = step(
     differs || hashes.length < members.length
       ? 'No majority shows the right data. Follow docs/recovery/corrupt-member.md.'
@@ -187,6 +195,12 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
   if (!metrics?.hasLeader)
     return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
   const ctl = `${ctlCommand(facts)} --command-timeout 10m`;
+  // A member that is down would block the command.
+  const cluster = absenteesOf(facts).length > 0 ? ownClusterOf(facts) : undefined;
+  const endpoints = cluster && [hostConnectionOf(facts.host).endpoint, ...endpointsOfOthers(cluster)];
+  const defrag = endpoints
+    ? `${ctlCommand(facts, endpoints)} --command-timeout 10m defrag`
+    : `${ctl} defrag --cluster`;
   const compaction =
     metrics.compactRevision < metrics.revision
       ? [step('Drop the history of the keys', `${ctl} compaction --physical ${metrics.revision}`)]
@@ -194,7 +208,7 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
   return [
     ...loginSteps(facts),
     ...compaction,
-    step('Shrink the databases. Each member pauses meanwhile', `${ctl} defrag --cluster`),
+    step('Shrink the databases. Each member pauses meanwhile', defrag),
   ];
 }
 

@@ -75,6 +75,20 @@ export const checkClusterId: HostCheck = (facts) => {
   };
 };
 
+export const checkCopiedData: HostCheck = (facts) => {
+  const { copiedFrom, host } = facts;
+  if (!copiedFrom) return undefined;
+  return {
+    summary: `this member has the data of member ${nameOfMember(copiedFrom)}`,
+    proof: [
+      `the WAL in ${dataDirOf(host)} belongs to ${formatId(copiedFrom.id)} at ${copiedFrom.peerUrls.join(', ')}`,
+      `the settings are those of ${ownNameOf(facts)}`,
+    ],
+    steps: replaceSteps(facts, ownClusterOf(facts)),
+    avoid: 'Do not copy a data directory between members: two of them would vote under one id.',
+  };
+};
+
 export const checkRemoval: HostCheck = (facts) => {
   const { memberId: id, schema } = facts.data;
   if (id === undefined) return undefined;
@@ -85,6 +99,10 @@ export const checkRemoval: HostCheck = (facts) => {
   const isUnlisted =
     witnesses.length > 0 && cluster!.peers.every(({ members }) => members!.every((one) => one.id !== id));
   if (!isRecorded && !isUnlisted) return withoutPeers(facts);
+  const own = facts.hashes?.get(id);
+  const hasOwnHash = [...(facts.hashes?.values() ?? [])].some(
+    (one) => one.compactRevision === own?.compactRevision && one.hash !== own.hash,
+  );
   return {
     summary: 'this member was removed from its cluster',
     proof: [
@@ -92,7 +110,11 @@ export const checkRemoval: HostCheck = (facts) => {
         ? `its id ${formatId(id)} is not among the members that ${namesOf(cluster!)} list`
         : `its database lists its own id ${formatId(id)} as removed`,
     ],
-    steps: replaceSteps(facts, cluster),
+    steps: replaceSteps(
+      facts,
+      cluster,
+      hasOwnHash ? 'its keys differ from those of the others, as after --force-new-cluster there' : undefined,
+    ),
     avoid: 'Do not use --force-new-cluster: it would make a second cluster with the same id.',
   };
 };
@@ -291,6 +313,24 @@ export const checkPeers: HostCheck = (facts) => {
     proof: certain.map(({ text }) => text),
     steps: [step(`Run etcdkit doctor on the ${certain.length > 1 ? 'hosts' : 'host'} of ${names}.`)],
     avoid: 'Do not stop another member meanwhile.',
+  };
+};
+
+export const checkClientUrls: HostCheck = ({ own, host, pairs }) => {
+  // Without a client's pair, a rejection says nothing about the real clients.
+  const hasClientPair = pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
+  const failures = (own.clientFailures ?? []).filter(({ kind }) => kind === 'silent' || hasClientPair);
+  if (failures.length === 0 || !own.health?.isHealthy) return undefined;
+  return {
+    summary: 'clients cannot use an advertised URL of this member',
+    proof: failures.map(({ url, reason }) => `${url}: ${reason}`),
+    steps: [
+      step(
+        `Compare advertise-client-urls with listen-client-urls and the rules for client certificates, in ${settingsPlace(host)}.`,
+      ),
+    ],
+    // A host need not reach its own public address.
+    isWarning: failures.every(({ kind }) => kind === 'silent'),
   };
 };
 

@@ -11,7 +11,15 @@ import { isKnownTo } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
 import { membersOf } from '../cluster.ts';
-import { changeSteps, doctorCommand, restartSteps, settingsPlace, startSteps, step } from '../remedies.ts';
+import {
+  changeSteps,
+  doctorCommand,
+  restartSteps,
+  settingsPlace,
+  startSteps,
+  step,
+  wouldFoundCluster,
+} from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 
 export const checkManifest: HostCheck = ({ host: { manifestFault: fault, source } }) => {
@@ -45,7 +53,13 @@ export const checkDoubledManifest: HostCheck = (facts) => {
       `${[source, ...fault.others].join(' and ')} each define etcd`,
       'the kubelet loads every file in that directory whose name does not start with a dot',
     ],
-    steps: [step(`Keep only ${basename(source)}`, ...moves), ...(facts.isRunning ? [] : restartSteps(facts))],
+    steps: fault.isCertain
+      ? [step(`Keep only ${basename(source)}`, ...moves), ...(facts.isRunning ? [] : restartSteps(facts))]
+      : [
+          step(
+            'They use different data directories. Keep the one with the current data, and move the others out of that directory. etcdkit compare shows which data is newer.',
+          ),
+        ],
     avoid: 'Do not keep copies of a manifest in its directory.',
   };
 };
@@ -56,7 +70,14 @@ export const checkMovedManifest: HostCheck = (facts) => {
   return {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
-    steps: startSteps(facts),
+    steps:
+      manifestFault.isCertain || wouldFoundCluster(facts)
+        ? startSteps(facts)
+        : [
+            step(
+              `Its name suggests an old copy. If its version and its data directory, ${dataDirOf(facts.host)}, are the current ones, run: ${facts.host.service!.start.join('; ')}`,
+            ),
+          ],
     avoid: 'Do not start it while the other members are being restored.',
   };
 };

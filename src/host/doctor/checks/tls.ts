@@ -1,13 +1,14 @@
 /** Checks of the certificates and keys. */
 import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { isForHost } from '../../../format/tls/names.ts';
-import { chainTo, isForClients, isValidAt, type PairFile } from '../../certificates.ts';
+import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
 import { initialMembersOf, settingList } from '../../settings/launch.ts';
-import { membersOf, ownIdOf } from '../cluster.ts';
+import { membersOf, ownIdOf, ownNameOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { type RemedyStep, restartSteps, step } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
@@ -33,6 +34,20 @@ function hasPeers(facts: HostFacts): boolean {
 /** Returns whether no running program depends on the pair. */
 const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
   pair.role === 'operator' || (isOfPeers(pair) && !hasPeers(facts));
+
+/** Without a configuration, kubeadm issues certificates for the address of the default route. */
+function kubeadmConfigOf(facts: HostFacts): string {
+  const [url = ''] = settingList(facts.host.settings, 'initial-advertise-peer-urls');
+  const address = URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? '';
+  if (isIP(address) === 0 || address.startsWith('127.')) return '';
+  const config = {
+    apiVersion: 'kubeadm.k8s.io/v1beta3',
+    kind: 'InitConfiguration',
+    localAPIEndpoint: { advertiseAddress: address },
+    nodeRegistration: { name: ownNameOf(facts) },
+  };
+  return ` --config <(echo ${argument(JSON.stringify(config))})`;
+}
 
 /** Returns the steps that issue the pairs again. `renew` keeps the names of a certificate, and `create` takes them from the host. */
 function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' | 'create'): RemedyStep[] {
@@ -61,7 +76,7 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
       ? `kubeadm certs renew ${names[at]}`
       : [
           `for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
-          `kubeadm init phase certs ${names[at]}`,
+          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts)}`,
         ],
   );
   const api = unique.some(({ role }) => role === 'API server')
@@ -197,6 +212,18 @@ function wrongNames(facts: HostFacts): Mismatch[] {
   });
 }
 
+function wrongUsages(facts: HostFacts): Mismatch[] {
+  return facts.pairs.flatMap((pair) => {
+    const [leaf] = pair.certificates;
+    const serves = pair.role === 'server' || (pair.role === 'peer' && hasPeers(facts));
+    if (leaf && serves && !isForServers(leaf))
+      return { pair, text: `${pair.path} is not allowed for servers` };
+    return leaf && pair.role === 'API server' && !isForClients(leaf)
+      ? { pair, text: `${pair.path} is not allowed for clients` }
+      : [];
+  });
+}
+
 function wrongIssuers(facts: HostFacts): Mismatch[] {
   const { pairs, peers, nowMs } = facts;
   const unsigned = (pair: PairFile | undefined, judge: PairFile | undefined): Mismatch[] => {
@@ -231,7 +258,7 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
 }
 
 export const checkCertificateMatch: HostCheck = (facts) => {
-  const found = [...wrongNames(facts), ...wrongIssuers(facts)];
+  const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongIssuers(facts)];
   const answers = facts.peers.filter(({ members }) => members);
   const isUnknownIssuer = ({ distrust = '' }): boolean => /UNABLE_TO|SELF_SIGNED|SIGNATURE/.test(distrust);
   const authorities = facts.pairs.find(isOfPeers)?.authorities;
@@ -244,7 +271,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
   return {
     summary: hasWrongCa
       ? 'this member has another CA than its peers'
-      : 'a certificate has the wrong names or the wrong CA',
+      : 'a certificate has the wrong names, purpose or CA',
     proof: [
       ...found.map(({ text }) => text),
       ...(hasWrongCa
