@@ -67,6 +67,12 @@ export const HOST_FLAGS = {
   installation: { kind: 'text', text: 'Select one of several etcds of the host, by kind or path' },
 } as const satisfies Flags;
 
+/** The same for commands that write to a cluster. They use the host only on request. */
+export const OPTIONAL_HOST_FLAGS = {
+  host: { kind: 'boolean', text: "Take the endpoint and the TLS files from this host's etcd" },
+  ...HOST_FLAGS,
+} as const satisfies Flags;
+
 /** Flag definitions that several commands reuse. Each command picks the ones that it accepts. */
 export const SHARED_FLAGS = {
   rev: { kind: 'integer', min: 0, default: '0', text: 'Read at this revision; 0 is the latest' },
@@ -90,7 +96,6 @@ export const SHARED_FLAGS = {
     words: ['file', 'pages', 'content', 'schema', 'log'],
     text: 'Check only these layers, separated by commas (default: all)',
   },
-  host: { kind: 'boolean', text: "Take the endpoint and the TLS files from this host's etcd" },
   json: { kind: 'boolean', text: 'Print JSON, like --write-out json' },
   'wal-dir': { kind: 'text', text: 'Use this WAL directory instead of the one in the data directory' },
   'data-dir': { kind: 'text', text: 'Use this data directory (the one that contains member/)' },

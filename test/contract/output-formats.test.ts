@@ -46,8 +46,8 @@ const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
   ['state', 'drill PATH OUT'],
 ];
 const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args: line.split(' ') }))];
-/** Commands that need a server or print no report. */
-const EXEMPT = ['backup', 'kv restore', 'serve', 'version', 'completion'];
+/** Commands that need a host or a server, or print no report. */
+const EXEMPT = ['doctor', 'backup', 'kv restore', 'serve', 'version', 'completion'];
 
 let runs: ProgramRuns;
 before(async () => {

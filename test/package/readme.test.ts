@@ -46,7 +46,8 @@ async function runBlock(t: TestContext, lines: readonly string[]): Promise<void>
   }
   const local = script.replace(/ \/(?=var\/|backups)/g, ' ');
   const output = await runGolden(['set -e', ...setup, local].join('\n'));
-  assert.ok(output.endsWith(`[exit ${script.startsWith('etcdkit diff') ? 1 : 0}]`), output);
+  // The backups differ, and the host of the tests has no etcd.
+  assert.ok(output.endsWith(`[exit ${/^etcdkit (?:diff|doctor)/.test(script) ? 1 : 0}]`), output);
 }
 
 async function runServer(t: TestContext, line: string): Promise<void> {

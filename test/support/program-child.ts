@@ -23,11 +23,14 @@ export interface Asked {
 
 const BUNDLE = new URL('../../bundle/main.js', import.meta.url);
 
+/** Keeps every run from finding the etcd of another test. */
+const NO_HOST = { ETCDKIT_ROOT: process.env['ETCDKIT_ROOT'] ?? '' };
+
 /** Runs the bundle's entry point, and waits until a process of its own would exit. */
 async function runBundle(argv: readonly string[], environment: Record<string, string>): Promise<number> {
   process.argv = [process.execPath, ...argv];
   for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name);
-  Object.assign(process.env, environment);
+  Object.assign(process.env, NO_HOST, environment);
   // A new query makes Node evaluate the entry point again. The chunks that it imports stay loaded.
   await import(`${BUNDLE.href}?${randomUUID()}`);
   process.channel!.unref();
@@ -46,7 +49,7 @@ process.on(
       : run({
           argv,
           programPath,
-          environment: variables,
+          environment: { ...NO_HOST, ...variables },
           stdin: Readable.from([Buffer.from(input, 'latin1')]),
         });
     void running.then((exitCode) => {

@@ -1,6 +1,6 @@
 /** The global flags of etcdctl 3.6, and their `ETCDCTL_*` variables. */
 import { type Flags, flagText } from '../flags.ts';
-import { CONNECTION_FLAGS, GLOBAL_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { CONNECTION_FLAGS, GLOBAL_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 import { CtlError } from './exit.ts';
 
 export const CTL_FLAGS = {
@@ -9,8 +9,7 @@ export const CTL_FLAGS = {
     default: '127.0.0.1:2379',
     text: 'Connect to one of these members, separated by commas',
   },
-  host: SHARED_FLAGS.host,
-  ...HOST_FLAGS,
+  ...OPTIONAL_HOST_FLAGS,
   'write-out': { ...GLOBAL_FLAGS['write-out'], words: ['simple', 'json', 'protobuf', 'fields', 'table'] },
   hex: { ...SHARED_FLAGS.hex, text: 'Print bytes and ids in hex' },
   'command-timeout': {
@@ -66,7 +65,7 @@ export const CTL_FLAGS = {
 } as const satisfies Flags;
 
 /** The flags that have no variable, because etcdctl has none. */
-export const OWN_CTL_FLAGS: readonly string[] = ['help', 'host', ...Object.keys(HOST_FLAGS)];
+export const OWN_CTL_FLAGS: readonly string[] = ['help', ...Object.keys(OPTIONAL_HOST_FLAGS)];
 
 export function ctlVariable(flag: string): string {
   return `ETCDCTL_${flag.toUpperCase().replaceAll('-', '_')}`;

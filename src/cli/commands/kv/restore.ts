@@ -12,7 +12,7 @@ import { assertHostFlag } from '../../host-flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { readUntil } from '../../until.ts';
 import {
   dryRunText,
@@ -52,8 +52,7 @@ const FLAGS = {
   'dry-run': SHARED_FLAGS['dry-run'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
   ...CONNECTION_FLAGS,
-  host: SHARED_FLAGS.host,
-  ...HOST_FLAGS,
+  ...OPTIONAL_HOST_FLAGS,
 } as const satisfies Flags;
 
 export const restore = defineCommand({
