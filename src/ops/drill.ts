@@ -146,7 +146,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   };
 }
 
-/** Gives an error about the start or the end of a file the class that `verify` would. `restore` follows etcdutl. */
+/** Returns an error about the start or the end of a file as damage only if `verify` calls it that. `restore` follows etcdutl. */
 async function asVerifyJudges(error: unknown, path: string, context: Context): Promise<unknown> {
   const codes: readonly ErrorCode[] = ['kind.empty', 'bolt.meta.none', 'backup.digest-missing'];
   if (!(error instanceof ToolError) || !codes.includes(error.code)) return error;

@@ -34,7 +34,7 @@ function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): 
         'backup.unhealthy',
         `${server.endpoint} ${isLearner ? 'is a learner' : 'has no leader'}`,
         {
-          hint: `to save it as it is: etcdkit snapshot save --endpoints ${server.endpoint} -o backup.db`,
+          hint: 'to save that member as it is, run etcdkit snapshot save backup.db with the same connection flags',
         },
       );
     // A linearizable read waits until the member has caught up with the leader. It is repeated after an election.
