@@ -93,7 +93,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
 function stateOf(report: VerifyReport, exists: boolean): BackupState {
   const outcome = worstOutcome([report]);
   if (outcome === 'damage') return 'damaged';
-  if (report.verdict === 'FOREIGN') return 'foreign';
+  if (report.cluster?.isSame === false) return 'foreign';
   if (outcome === 'good') return 'good';
   return !exists && report.findings[0]?.code === 'io.not-found' ? 'missing' : 'unchecked';
 }
