@@ -66,7 +66,8 @@ test('stops if a defragmentation has no answer, or the member does not serve aft
     calls: 'defrag 2',
     outcomes: ['failed', STOPPED],
   });
-  assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'read 2': NO_LEADER } }), {
+  const timedOut = new RpcError(STATUS.unavailable, 'etcdserver: request timed out');
+  assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'read 2': timedOut } }), {
     calls: 'defrag 2, read 2',
     outcomes: ['done', STOPPED],
   });
