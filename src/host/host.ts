@@ -46,7 +46,7 @@ export interface Host {
   /** The file that defines etcd. */
   source: string;
   settings: EtcdSettings;
-  view: FileView;
+  view: ProcessView;
   /** The version in the tag of an image, or else the program that can report it. */
   version: MinorVersion | { program: string } | undefined;
   /** Undefined if the user of etcd is unknown. */
@@ -60,7 +60,7 @@ export interface Host {
 }
 
 /** The file system as etcd sees it. */
-export interface FileView {
+export interface ProcessView {
   root: Root;
   workingDirectory: string;
   /** If there are none, etcd sees all files of the root. */
@@ -68,14 +68,14 @@ export interface FileView {
 }
 
 /** Returns the mount that holds a path of etcd. */
-export function mountOf({ mounts, workingDirectory }: FileView, path: string): Mount | undefined {
+export function mountOf({ mounts, workingDirectory }: ProcessView, path: string): Mount | undefined {
   const absolute = `${posix.resolve(workingDirectory, path)}/`;
   const holding = mounts.filter(({ inside }) => absolute.startsWith(posix.join(inside, '/')));
   return holding.sort((a, b) => b.inside.length - a.inside.length)[0];
 }
 
 /** Returns the path on this machine for a path of etcd. */
-export function localPathIn(view: FileView, path: string): string {
+export function localPathIn(view: ProcessView, path: string): string {
   const absolute = posix.resolve(view.workingDirectory, path);
   const mount = mountOf(view, path);
   return view.root.resolve(

@@ -9,7 +9,7 @@ import { ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
 import { hasAlarm } from '../host/doctor/checks/data.ts';
-import { membersOf, ownClusterOf, ownIdOf, ownNameOf } from '../host/doctor/cluster.ts';
+import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf } from '../host/doctor/cluster.ts';
 import { diagnose, type Diagnosis, explainsExit } from '../host/doctor/diagnosis.ts';
 import {
   accessOf,
@@ -147,7 +147,7 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
     isRunning: facts.machine && facts.isRunning,
     memberId,
     clusterId,
-    memberCount: membersOf(facts).length,
+    memberCount: knownMembersOf(facts).length,
     ...(diagnosis.verdict === 'UNDECIDED' && { undecided: undecidedOf(facts) }),
   };
 }

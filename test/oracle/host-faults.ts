@@ -22,7 +22,7 @@ import { type Layout, type Node, PKI, type Site } from './host-site.ts';
 import { freePorts } from './server.ts';
 import { etcdutl, succeeded } from './tools.ts';
 
-export interface HostFault {
+export interface CausedFault {
   id: CauseId;
   title: string;
   cause(a: Node, site: Site): Promise<unknown>;
@@ -74,7 +74,7 @@ async function restoreAlone(a: Node, site: Site, dataDir: string): Promise<void>
 
 /** Stops a, runs `change`, and starts a until it logs the symptom or exits with it. */
 const restartWith =
-  (change: (a: Node, site: Site) => unknown, symptom: RegExp, { exits = true } = {}): HostFault['cause'] =>
+  (change: (a: Node, site: Site) => unknown, symptom: RegExp, { exits = true } = {}): CausedFault['cause'] =>
   async (a, site) => {
     // A graceful stop commits the database.
     await a.stop('SIGTERM');
@@ -92,7 +92,7 @@ async function untilCalled(a: Node): Promise<void> {
   await a.untilLogged(/cluster ID mismatch/);
 }
 
-export const HOST_FAULTS: readonly HostFault[] = [
+export const HOST_FAULTS: readonly CausedFault[] = [
   {
     id: 'certificate-expired',
     title: 'an expired peer certificate',

@@ -52,7 +52,7 @@ export const ownClusterOf = (facts: HostFacts): ClusterView | undefined =>
   clustersOf(facts).find(({ id }) => id === facts.data.clusterId);
 
 /** Returns the best known members of this member's own cluster. */
-export function membersOf(facts: HostFacts): Member[] {
+export function knownMembersOf(facts: HostFacts): Member[] {
   return facts.own.peer?.members ?? ownClusterOf(facts)?.members ?? facts.data.schema?.members ?? [];
 }
 
@@ -81,7 +81,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
   const clusterId = facts.own.peer?.clusterId ?? facts.data.clusterId;
   const isOwn = ({ id, peerUrls }: Member): boolean =>
     id === ownIdOf(facts) || peerUrls.some((url) => facts.ownUrls.includes(url));
-  const others = membersOf(facts).filter((one) => !isOwn(one) && (hasStarted(one) || !one.isLearner));
+  const others = knownMembersOf(facts).filter((one) => !isOwn(one) && (hasStarted(one) || !one.isLearner));
   return others.flatMap((member) => {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
     if (answers.some((one) => one.clusterId === clusterId && one.distrust === undefined)) return [];

@@ -1,5 +1,5 @@
 /** The table of checks, and the verdict that follows from it. docs/doctor.md lists the ids. */
-import type { Fault, HostCheck } from './checks/check.ts';
+import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
 import * as machine from './checks/machine.ts';
 import * as membership from './checks/membership.ts';
@@ -84,7 +84,7 @@ const CHECKS = [
 export type CauseId = (typeof CHECKS)[number][0];
 export const CAUSE_IDS: readonly CauseId[] = CHECKS.map(([id]) => id);
 
-export interface Cause extends Omit<Fault, 'isWarning'> {
+export interface Cause extends Omit<HostFault, 'isWarning'> {
   id: CauseId;
 }
 

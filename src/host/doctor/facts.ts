@@ -17,12 +17,13 @@ import { type LoggedRun, readRuns } from '../log.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { type MachineFacts, readHostVersion, readMachine } from './machine.ts';
 import {
-  type Access,
+  type ProbeAccess,
   askClientPort,
   askHash,
   askHealth,
   askMetrics,
   askPeer,
+  type MemberHealth,
   type MemberMetrics,
   type PeerAnswer,
   type ProbeFailure,
@@ -69,7 +70,7 @@ export interface HostFacts {
   own: {
     peer?: PeerAnswer | undefined;
     metrics?: MemberMetrics | undefined;
-    health?: Awaited<ReturnType<typeof askHealth>>;
+    health?: MemberHealth | undefined;
     /** The advertised client URLs that do not answer. */
     clientFailures?: Array<ProbeFailure & { url: string }>;
     /** The reason why there are no metrics. */
@@ -98,7 +99,7 @@ export interface GatherOptions {
 export function accessOf(
   pairs: readonly PairFile[],
   options: GatherOptions,
-): Record<'peer' | 'client', Access> {
+): Record<'peer' | 'client', ProbeAccess> {
   const clients = clientPairsOf(pairs, Date.now());
   const own = pairs.find(({ role }) => role === 'peer client') ?? pairs.find(({ role }) => role === 'peer');
   const authorities = own?.authorities?.certificates.length ? own.authorities : undefined;
@@ -179,13 +180,13 @@ function findOtherOwner({ settings }: Host, { schema, memberId }: MemberSummary)
   return owner && !isThisHost(owner) && schema!.members.some(isThisHost) ? owner : undefined;
 }
 
-function askOwnPeerPort({ settings }: Host, access: Access): Promise<PeerAnswer> {
+function askOwnPeerPort({ settings }: Host, access: ProbeAccess): Promise<PeerAnswer> {
   const [url = ''] = settingList(settings, 'listen-peer-urls');
   return askPeer(dialUrlOf(url), { ...access, authorities: undefined });
 }
 
 /** The port of the metrics answers even while the client port waits for a quorum. */
-async function askOwn({ settings }: Host, access: Access): Promise<HostFacts['own']> {
+async function askOwn({ settings }: Host, access: ProbeAccess): Promise<HostFacts['own']> {
   const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
   const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
@@ -242,7 +243,7 @@ async function askPeers(
   return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn) };
 }
 
-async function withMetrics(answer: PeerAnswer, access: Access): Promise<Peer> {
+async function withMetrics(answer: PeerAnswer, access: ProbeAccess): Promise<Peer> {
   const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
   const all = await Promise.all(
     (member?.clientUrls ?? []).map(async (clientUrl) => ({
@@ -258,7 +259,7 @@ async function withMetrics(answer: PeerAnswer, access: Access): Promise<Peer> {
 export async function askHashes(
   members: ReadonlyMap<bigint, string>,
   point: { clusterId: bigint; revision: number },
-  access: Access,
+  access: ProbeAccess,
 ): Promise<Map<bigint, RevisionHash>> {
   const hashes = await Promise.all(
     [...members].map(async ([id, url]) => [id, await askHash(url, point, access)] as const),

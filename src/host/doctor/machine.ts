@@ -21,7 +21,7 @@ import {
   socketOwners,
   type TcpSocket,
 } from '../processes.ts';
-import { readProcess } from '../readers/process.ts';
+import { readMemberProcess } from '../readers/process.ts';
 import { Root } from '../root.ts';
 import { settingList } from '../settings/launch.ts';
 
@@ -115,7 +115,7 @@ function identityIfVisible(path: string): FileIdentity | undefined {
 
 function usesDataDir(pid: number, host: Host): boolean {
   try {
-    const running = readProcess(new Root(), pid);
+    const running = readMemberProcess(new Root(), pid);
     const [own, other] = [host, running].map((one) => one && identityIfVisible(dataDirOf(one)));
     return own && other
       ? own.dev === other.dev && own.ino === other.ino

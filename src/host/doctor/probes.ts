@@ -19,7 +19,7 @@ const BODY_BYTES_MAX = 32 << 20;
 /** etcd logs a warning for a sync that takes a second. The next bucket of its histogram ends here. */
 const SLOW_SYNC_BUCKET = '1.024';
 
-export interface Access {
+export interface ProbeAccess {
   /** The pairs to log in with. The next one is tried if the server rejects one. */
   pairs: readonly PairFile[];
   /** The CAs to check the server with. Without them, any server is trusted. */
@@ -64,7 +64,7 @@ async function askOnce(
   url: string,
   question: Question,
   pair: PairFile | undefined,
-  access: Access,
+  access: ProbeAccess,
 ): Promise<Answer> {
   const address = addressOf(url);
   const { authorities, signal, timeoutMs } = access;
@@ -112,21 +112,22 @@ async function askOnce(
 async function ask(
   url: string,
   question: Question,
-  access: Access,
+  access: ProbeAccess,
 ): Promise<{ answer?: Answer; failure?: ProbeFailure }> {
   let failure: ProbeFailure | undefined;
   for (const pair of access.pairs.length > 0 && addressOf(url).isSecure ? access.pairs : [undefined]) {
     try {
       return { answer: await askOnce(url, question, pair, access), ...(failure && { failure }) };
     } catch (error) {
-      const { code = '', message } = error as NodeJS.ErrnoException;
-      const alert = /alert ([a-z ]+)/.exec(message)?.[1];
+      const { code = '', reason: words = '' } = error as NodeJS.ErrnoException & { reason?: string };
+      // OpenSSL has several codes for each alert, but the same words.
+      const alert = /alert (.+)/.exec(words)?.[1];
       const reason =
         REASONS[code] ??
         (alert
           ? `TLS alert ${alert}`
           : code === 'EPROTO'
-            ? 'it does not speak TLS'
+            ? 'the TLS handshake fails'
             : 'it closes the connection');
       const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert ?? '');
       failure ??= { kind: code in REASONS ? 'silent' : 'rejected', reason, isAboutCertificate };
@@ -148,7 +149,7 @@ export interface PeerAnswer {
   skewMs?: number | undefined;
 }
 
-export async function askPeer(url: string, access: Access): Promise<PeerAnswer> {
+export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAnswer> {
   const sentMs = Date.now();
   const clock = ask(url, { path: '/raft/probing' }, access).then(({ answer }) => {
     const timeMs = Date.parse(/"Now":"([^"]+)"/.exec(answer?.body ?? '')?.[1] ?? '');
@@ -193,7 +194,7 @@ export interface MemberMetrics {
   hasUsers: boolean;
 }
 
-export async function askMetrics(url: string, access: Access): Promise<MemberMetrics | ProbeFailure> {
+export async function askMetrics(url: string, access: ProbeAccess): Promise<MemberMetrics | ProbeFailure> {
   const { answer, failure } = await ask(url, { path: '/metrics' }, access);
   if (!answer) return failure!;
   const rows = new Map(
@@ -216,20 +217,29 @@ export async function askMetrics(url: string, access: Access): Promise<MemberMet
   };
 }
 
-/** Returns whether a read through the quorum works and no alarm is active, with etcd's reason if not. */
-export async function askHealth(
-  url: string,
-  access: Access,
-): Promise<{ isHealthy: boolean; reason: string } | undefined> {
+export interface MemberHealth {
+  /** Whether a read through the quorum works, and no alarm is active. */
+  isHealthy: boolean;
+  /** Name of an active alarm, in lower case. */
+  alarm: string | undefined;
+  /** etcd's own words. */
+  reason: string;
+}
+
+export async function askHealth(url: string, access: ProbeAccess): Promise<MemberHealth | undefined> {
   const body = (await ask(url, { path: '/health' }, access)).answer?.body ?? '';
   const health = /"health":\s*"(\w+)"/.exec(body)?.[1];
   return health === undefined
     ? undefined
-    : { isHealthy: health === 'true', reason: /"reason":"([^"]*)"/.exec(body)?.[1] ?? '' };
+    : {
+        isHealthy: health === 'true',
+        alarm: /ALARM (\w+)/.exec(body)?.[1]?.toLowerCase(),
+        reason: /"reason":"([^"]*)"/.exec(body)?.[1] ?? '',
+      };
 }
 
 /** Returns why a client cannot use a client URL, or undefined if it can. */
-export async function askClientPort(url: string, access: Access): Promise<ProbeFailure | undefined> {
+export async function askClientPort(url: string, access: ProbeAccess): Promise<ProbeFailure | undefined> {
   const { answer, failure } = await ask(url, { path: '/version' }, access);
   return answer ? undefined : failure;
 }
@@ -238,7 +248,7 @@ export async function askClientPort(url: string, access: Access): Promise<ProbeF
 export async function askHash(
   url: string,
   { clusterId, revision }: { clusterId: bigint; revision: number },
-  access: Access,
+  access: ProbeAccess,
 ): Promise<RevisionHash | undefined> {
   const headers = { 'x-etcd-cluster-id': formatId(clusterId) };
   const { answer } = await ask(

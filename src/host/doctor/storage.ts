@@ -15,7 +15,7 @@ export interface Denial {
   /** The part of the tree that needs the permission. `parent` is a directory on the way to one of the others. */
   part: 'data' | 'file' | 'parent';
   permission: Permission;
-  /** Such as `0:0 with mode 700`. */
+  /** The owner and the mode, as in `0:0 with mode 700`. */
   owner: string;
 }
 
@@ -109,6 +109,7 @@ export interface DiskSpace {
   /** Bytes that etcd's user may still write. It is 0 if no inode is left. */
   freeBytes: number;
   sizeBytes: number;
+  lacksInodes: boolean;
   isReadOnly: boolean;
 }
 
@@ -120,11 +121,13 @@ export function readDiskSpace(host: Host): DiskSpace[] {
     const { bavail, bfree, bsize, blocks, files, ffree } = statfsSync(path);
     // Some blocks are reserved for root.
     const freeBlocks = (host.account?.uid ?? 0) === 0 ? bfree : bavail;
+    const lacksInodes = files > 0 && ffree === 0;
     const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
     return {
       path,
       holdsWal: at === 0,
-      freeBytes: files > 0 && ffree === 0 ? 0 : freeBlocks * bsize,
+      lacksInodes,
+      freeBytes: lacksInodes ? 0 : freeBlocks * bsize,
       sizeBytes: blocks * bsize,
       isReadOnly,
     };

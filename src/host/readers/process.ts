@@ -9,11 +9,11 @@ import { isEtcdProgram, startsMember } from './unit.ts';
 
 /** Returns the running members. */
 export function readProcesses(root: Root): Host[] {
-  return listPids(root.resolve('/proc')).flatMap((pid) => readProcess(root, pid) ?? []);
+  return listPids(root.resolve('/proc')).flatMap((pid) => readMemberProcess(root, pid) ?? []);
 }
 
 /** Returns undefined if the process is not a member, or its environment is hidden. */
-export function readProcess(root: Root, pid: number): Host | undefined {
+export function readMemberProcess(root: Root, pid: number): Host | undefined {
   const source = root.resolve(`/proc/${pid}`);
   const wordsIn = (name: string): string[] | undefined =>
     readProcessFile(`${source}/${name}`)?.split('\0').slice(0, -1);

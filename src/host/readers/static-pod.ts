@@ -11,7 +11,7 @@ import { parseVersion } from '../../store/versions.ts';
 import {
   type ClientFiles,
   dataDirOf,
-  type FileView,
+  type ProcessView,
   type Host,
   localPathIn,
   type ManifestFault,
@@ -167,7 +167,7 @@ const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.replaceAll(/
 function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Host {
   const read = readPodProgram(root.read(path) ?? '', 'etcd', root);
   const isInvalid = typeof read === 'string';
-  const bareView: FileView = { root, workingDirectory: '/', mounts: [] };
+  const bareView: ProcessView = { root, workingDirectory: '/', mounts: [] };
   const { launch = { args: [], environment: {} }, view = bareView, version, account } = isInvalid ? {} : read;
   const operator = {
     caFile: root.resolve(`${PKI}/ca.crt`),

@@ -111,7 +111,9 @@ function readKey(key: string, name: string, value: unknown, reading: Reading): v
   const origin = `${key} in ${reading.file}`;
   if (text === undefined) {
     const { kind } = SERVE_FLAGS[name];
-    throw new UsageError('usage', `${origin} must be ${EXPECTED[kind]}, not ${JSON.stringify(value)}`);
+    throw new UsageError('usage', `${origin} must be ${EXPECTED[kind]}, not ${JSON.stringify(value)}`, {
+      where: { field: key },
+    });
   }
   reading.settings.set(name, { text, origin });
 }

@@ -67,8 +67,16 @@ function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 
     const { code } = (error.cause ?? {}) as NodeJS.ErrnoException;
     if (code === 'EACCES' || isInaccessible(error))
       throw new ToolError('io.permission', error.message, error);
-    // The rest of the message quotes the file.
-    const reason = error.message.split(/:?\n|, not /)[0]!;
+
+    // The message of the error can quote the file.
+    const line = (error.cause as { linePos?: Array<{ line: number }> } | undefined)?.linePos?.[0]?.line;
+    const fault =
+      code === undefined
+        ? `${error.where?.field ?? 'a value'} has the wrong type`
+        : line === undefined
+          ? 'it is missing'
+          : `line ${line} is not valid YAML`;
+    const reason = `cannot read the configuration file ${file}: ${fault}`;
     return { values: new Map(), flags, file, unknownKeys: [], errors: [...errors, reason] };
   }
 }

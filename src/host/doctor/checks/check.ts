@@ -2,7 +2,7 @@
 import type { HostFacts } from '../facts.ts';
 import type { RemedyStep } from '../remedies.ts';
 
-export interface Fault {
+export interface HostFault {
   /** One clause that names the fault. */
   summary: string;
   /** The evidence, one fact for each line. */
@@ -15,7 +15,7 @@ export interface Fault {
 }
 
 /** A fault, the reason why the check could not run, or undefined if there is no such fault. */
-export type CheckResult = Fault | { notChecked: string } | undefined;
+export type CheckResult = HostFault | { notChecked: string } | undefined;
 
 export const notChecked = (reason: string): CheckResult => ({ notChecked: reason });
 

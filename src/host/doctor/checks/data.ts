@@ -14,7 +14,7 @@ import {
   absenteesOf,
   clustersOf,
   endpointsOfOthers,
-  membersOf,
+  knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
   ownClusterOf,
@@ -88,7 +88,7 @@ export const checkDatabase: HostCheck = (facts) => {
     proof: [`etcd runs, but ${dataDirOf(host)} has no member/snap/db`],
     steps: [
       step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`),
-      ...(membersOf(facts).length > 1 ? repairSteps(facts) : [step('Restore it with etcdkit restore.')]),
+      ...(knownMembersOf(facts).length > 1 ? repairSteps(facts) : [step('Restore it with etcdkit restore.')]),
     ],
     avoid: 'Do not restart etcd: only its open file has the data.',
   };
@@ -116,13 +116,12 @@ export const checkStartObstacle: HostCheck = ({ verify, version, host }) => {
 export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' | 'corrupt'): boolean {
   if (health?.isHealthy) return false;
   return (
-    health?.reason.includes(name.toUpperCase()) ||
-    (data.schema?.alarms.some(({ alarm }) => alarm === ALARM_TYPE[name]) ?? false)
+    health?.alarm === name || (data.schema?.alarms.some(({ alarm }) => alarm === ALARM_TYPE[name]) ?? false)
   );
 }
 
 export const checkDivergence: HostCheck = (facts) => {
-  const [members, ownId, isAlarmed] = [membersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
+  const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const all = [...(facts.hashes ?? [])];
   // Only hashes with the same compaction are comparable.
   const hashes = all.every(([, { compactRevision }]) => compactRevision === all[0]![1].compactRevision)

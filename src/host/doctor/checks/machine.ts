@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { dataDirOf, settingPath } from '../../host.ts';
-import { membersOf } from '../cluster.ts';
+import { knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Holder } from '../machine.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
@@ -61,7 +61,7 @@ export const checkAddresses: HostCheck = (facts) => {
   if (!machine) return withoutMachine(facts);
   if (machine.unboundUrls.length === 0) return undefined;
   const update =
-    membersOf(facts).length > 1
+    knownMembersOf(facts).length > 1
       ? ', and run etcdkit doctor again for the command that informs the other members'
       : '';
   return {
@@ -120,8 +120,10 @@ export const checkPorts: HostCheck = (facts) => {
   };
 };
 
-const spaceLine = ({ path, freeBytes, sizeBytes }: DiskSpace): string =>
-  `the file system of ${path} has ${humanizeBytes(freeBytes)} of ${humanizeBytes(sizeBytes)} free`;
+const spaceLine = ({ path, freeBytes, sizeBytes, lacksInodes }: DiskSpace): string =>
+  lacksInodes
+    ? `the file system of ${path} has no free inode, so it needs fewer files`
+    : `the file system of ${path} has ${humanizeBytes(freeBytes)} of ${humanizeBytes(sizeBytes)} free`;
 
 const NO_WAL_REMOVAL =
   'Do not delete WAL segments, even if etcd logs "failed to read WAL, cannot be repaired".';

@@ -12,7 +12,7 @@ import {
   type ClusterView,
   endpointsOfOthers,
   hasStarted,
-  membersOf,
+  knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
   ownClusterOf,
@@ -249,17 +249,21 @@ function isServedBy(url: string, listenUrl: string): boolean {
 export const checkPeerUrl: HostCheck = (facts) => {
   const { settings } = facts.host;
   const cluster = ownClusterOf(facts);
-  const own = (cluster?.members ?? membersOf(facts)).find(({ id }) => id === ownIdOf(facts));
+  const own = (cluster?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
   const listened = settingList(settings, 'listen-peer-urls');
   const isServed = (url: string): boolean => listened.some((one) => isServedBy(url, one));
   // A proxy or NAT can lead from the registered URL to the listener.
   const isReached = facts.registered.some(({ url, members }) => members && own?.peerUrls.includes(url));
-  if (!own || own.peerUrls.some(isServed) || isReached || !facts.isRunning || membersOf(facts).length === 1)
+  if (
+    !own ||
+    own.peerUrls.some(isServed) ||
+    isReached ||
+    !facts.isRunning ||
+    knownMembersOf(facts).length === 1
+  )
     return undefined;
-  const wanted = [
-    ...settingList(settings, 'initial-advertise-peer-urls').filter(isServed),
-    ...listened.filter((url) => !/\/\/(?:0\.0\.0\.0|\[::\]):/.test(url)),
-  ][0];
+  // Only a changed advertised URL shows that the change is wanted.
+  const wanted = settingList(settings, 'initial-advertise-peer-urls').find(isServed);
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   const update =
     wanted &&
@@ -280,7 +284,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
 
 export const checkQuorum: HostCheck = (facts) => {
   if (!facts.machine) return withoutMachine(facts);
-  const voters = membersOf(facts).filter(({ isLearner }) => !isLearner);
+  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
   const absent = absenteesOf(facts).filter(({ member, isCertain }) => isCertain && !member.isLearner);
   if (voters.length - absent.length >= quorumOf(voters) || voters.length === 0 || facts.own.health?.isHealthy)
     return undefined;

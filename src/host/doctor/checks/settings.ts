@@ -10,7 +10,7 @@ import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.t
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
-import { membersOf } from '../cluster.ts';
+import { knownMembersOf } from '../cluster.ts';
 import {
   changeSteps,
   doctorCommand,
@@ -176,7 +176,7 @@ function changesFor({ settings }: Host, version: Version): SettingChanges | unde
 export const checkForcedCluster: HostCheck = (facts) => {
   const { settings } = facts.host;
   if (!isSwitchedOn(settings, 'force-new-cluster')) return undefined;
-  const memberCount = membersOf(facts).length;
+  const memberCount = knownMembersOf(facts).length;
   const changes = new Map([['force-new-cluster', undefined] as const]);
   const values = new Map([...settings.values].filter(([name]) => name !== 'force-new-cluster'));
   const changed = { ...facts, host: { ...facts.host, settings: { ...settings, values } } };

@@ -8,7 +8,7 @@ import { isForHost } from '../../../format/tls/names.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
 import { initialMembersOf, settingList } from '../../settings/launch.ts';
-import { membersOf, ownIdOf, ownNameOf } from '../cluster.ts';
+import { knownMembersOf, ownIdOf, ownNameOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { type RemedyStep, restartSteps, step } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
@@ -27,7 +27,7 @@ const KUBEADM_NAMES: Readonly<Record<string, string>> = {
 const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
 
 function hasPeers(facts: HostFacts): boolean {
-  const members = membersOf(facts);
+  const members = knownMembersOf(facts);
   return members.length > 0 ? members.length > 1 : initialMembersOf(facts.host.settings).size > 1;
 }
 
@@ -193,7 +193,7 @@ type Mismatch = { pair: PairFile; text: string };
 
 function wrongNames(facts: HostFacts): Mismatch[] {
   const { settings } = facts.host;
-  const peerUrls = membersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? facts.ownUrls;
+  const peerUrls = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? facts.ownUrls;
   const urlsByRole = {
     server: settingList(settings, 'advertise-client-urls'),
     peer: hasPeers(facts) ? peerUrls : [],
@@ -257,6 +257,19 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
     : [...ofClients, ...unsigned(outgoing, outgoing), ...(rejected.length > 0 ? usage : []), ...rejected];
 }
 
+/** Returns the path of the CAs for clients, if the API server's certificate fits its own CA file, but none fits that one. */
+function unrelatedClientCa({ pairs, nowMs }: HostFacts): string | undefined {
+  const [server, api] = (['server', 'API server'] as const).map((role) =>
+    pairs.find((pair) => pair.role === role),
+  );
+  if (!server?.authorities || !api?.authorities) return undefined;
+  const signs = (judge: PairFile, pair: PairFile): boolean =>
+    chainTo(pair.certificates, judge.authorities!.certificates, nowMs) !== undefined;
+  return signs(api, api) && !signs(server, api) && !signs(server, server)
+    ? server.authorities.path
+    : undefined;
+}
+
 export const checkCertificateMatch: HostCheck = (facts) => {
   const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongIssuers(facts)];
   const answers = facts.peers.filter(({ members }) => members);
@@ -268,6 +281,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
   if (found.length === 0 && !hasWrongCa) return undefined;
+  const unrelated = unrelatedClientCa(facts);
   return {
     summary: hasWrongCa
       ? 'this member has another CA than its peers'
@@ -285,11 +299,17 @@ export const checkCertificateMatch: HostCheck = (facts) => {
           ),
           ...restartSteps(facts),
         ]
-      : issueSteps(
-          facts,
-          found.map(({ pair }) => pair),
-          'create',
-        ),
+      : unrelated !== undefined
+        ? [
+            step(
+              `${unrelated} signs neither the server nor its clients. Correct that file or trusted-ca-file, and restart etcd.`,
+            ),
+          ]
+        : issueSteps(
+            facts,
+            found.map(({ pair }) => pair),
+            'create',
+          ),
     avoid: 'Do not turn the verification off: any host could then read and change the data.',
   };
 };
