@@ -190,11 +190,18 @@ async function askOwn({ settings }: Host, access: ProbeAccess): Promise<HostFact
   const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
   const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
-  const [metrics, health, ...failures] = await Promise.all([
+  const [listened = ''] = settingList(settings, 'listen-client-urls').map(dialUrlOf);
+  const [metrics, reported, ofListener, ...failures] = await Promise.all([
     askMetrics(url, access),
     askHealth(url, access),
+    askClientPort(listened, access),
     ...advertised.map((one) => askClientPort(one, access)),
   ]);
+  // A member that cannot publish itself to its cluster serves no client, although it reports good health.
+  const isBlocked = reported?.isHealthy === true && ofListener?.kind === 'silent';
+  const health = isBlocked
+    ? { ...reported, isHealthy: false, reason: `${listened}: ${ofListener.reason}` }
+    : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
   return 'hasLeader' in metrics ? { metrics, health, clientFailures } : { failure: metrics, health };
 }
