@@ -129,6 +129,16 @@ test('takes the later of two members that differ, and prunes nothing', async (t)
   assert.deepEqual([endpoint, failure?.code, pruned], [later!.endpoint, 'backup.unhealthy', []]);
 });
 
+test('prunes nothing if the members cannot be compared', async (t) => {
+  const [first, second] = await Promise.all(
+    [{}, { memberId: 2n, compactRevision: 2n }].map((over) => startBackupSource(t, over)),
+  );
+  const folder = scratch(t);
+  await run(first!, folder);
+  const { failure, pruned } = await run(first!, folder, { fallbacks: [second!.endpoint], keep: 1 });
+  assert.deepEqual([failure?.code, pruned], ['backup.unhealthy', []]);
+});
+
 test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
   const [wiped, old] = [
     await startBackupSource(t, { clusterId: 8n, revision: 3 }),

@@ -12,6 +12,7 @@ export interface BackupSource {
   memberId: bigint;
   /** Its answer to HashKV. */
   hash: number;
+  compactRevision: bigint;
   leader: bigint;
   revision: number;
   /** Whether its last record contradicts itself. */
@@ -30,6 +31,7 @@ export async function startBackupSource(
     clusterId: 7n,
     memberId: 1n,
     hash: 1,
+    compactRevision: 0n,
     leader: 1n,
     revision: 5,
     isDamaged: false,
@@ -60,7 +62,8 @@ export async function startBackupSource(
         }),
       '/etcdserverpb.Maintenance/Alarm': () =>
         alarmResponse.encode({ alarms: [{ memberId: 1n, alarm: ALARM_TYPE.corrupt }] }),
-      '/etcdserverpb.Maintenance/HashKV': () => hashKvResponse.encode({ hash: source.hash }),
+      '/etcdserverpb.Maintenance/HashKV': () =>
+        hashKvResponse.encode({ hash: source.hash, compactRevision: source.compactRevision }),
       '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
     },
   );

@@ -79,7 +79,7 @@ interface MemberChoice {
   members: HealthyMember[];
   /** One error for each member that was passed over. */
   errors: ToolError[];
-  /** Set if the members differ without a majority. Any of their backups can then be the wrong one. */
+  /** Set if the members differ without a majority, or could not be compared. Any of their backups can then be the wrong one. */
   dispute?: ToolError;
 }
 
@@ -106,12 +106,16 @@ export async function chooseMembers(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
   if (new Set(members.map(({ memberId }) => memberId)).size <= 1) return { members, errors };
-  const { ranked, rivals } = await rankByAgreement(server, members, signal);
+  const { ranked, rivals, confirmed } = await rankByAgreement(server, members, signal);
   for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
-  if (rivals.length === 0) return { members: ranked, errors };
-  const message = `${rivals[0]!.endpoint} has other data than ${ranked[0]!.endpoint}, and no majority shows which is right, so nothing was pruned`;
   const hint = 'compare all members with etcdkit ctl endpoint hashkv --cluster';
+  if (rivals.length === 0 && confirmed.length > 0) return { members: confirmed, errors };
+  if (rivals.length === 0) {
+    const unknown = `the hash of ${ranked[0]!.endpoint} could not be compared with that of another member, so nothing was pruned`;
+    return { members: ranked, errors, dispute: new ToolError('backup.unhealthy', unknown, { hint }) };
+  }
+  const message = `${rivals[0]!.endpoint} has other data than ${ranked[0]!.endpoint}, and no majority shows which is right, so nothing was pruned`;
   return { members: ranked, errors, dispute: new CorruptError('backup.unhealthy', message, { hint }) };
 }
 
@@ -133,13 +137,13 @@ function compareSamples(a: Sample, b: Sample): 'same' | 'different' | 'unknown' 
 
 /**
  * Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. `rivals` are
- * the remaining members that differ from the first.
+ * the remaining members that differ from the first, and `confirmed` those that have the hash of another one.
  */
 async function rankByAgreement(
   server: EndpointOptions,
   members: HealthyMember[],
   signal: AbortSignal | undefined,
-): Promise<Record<'ranked' | 'rivals', HealthyMember[]>> {
+): Promise<Record<'ranked' | 'rivals' | 'confirmed', HealthyMember[]>> {
   let commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
   const sampleOf = async (member: HealthyMember): Promise<Sample> => {
     const sample: Sample = { member, revision: undefined, hashed: undefined };
@@ -151,11 +155,14 @@ async function rankByAgreement(
     }).catch(failureOfMember);
     return sample;
   };
+  const endMs = performance.now() + ANSWER_TIMEOUT_MS;
   let samples = await Promise.all(members.map(sampleOf));
   // A compaction can come between the hashes, or remove their revision.
   for (
     let count = 1;
-    count < SAMPLES_MAX && samples.some((one) => compareSamples(one, samples[0]!) === 'unknown');
+    count < SAMPLES_MAX &&
+    performance.now() < endMs &&
+    samples.some((one) => compareSamples(one, samples[0]!) === 'unknown');
     count++
   ) {
     commonRevision = BigInt(Math.min(...samples.map(({ revision, member }) => revision ?? member.revision)));
@@ -174,5 +181,9 @@ async function rankByAgreement(
       (compareSamples(a, b) === 'different' ? b.member.revision - a.member.revision : 0),
   );
   const rivals = kept.filter((one) => compareSamples(one, kept[0]!) === 'different');
-  return { ranked: kept.map(({ member }) => member), rivals: rivals.map(({ member }) => member) };
+  return {
+    ranked: kept.map(({ member }) => member),
+    rivals: rivals.map(({ member }) => member),
+    confirmed: kept.filter((one) => countOf(one, 'same') > 0).map(({ member }) => member),
+  };
 }
