@@ -129,16 +129,20 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   });
   if (served.hash !== stored.hash) {
     const counts = `${plural(served.keyCount, 'key')}, and the backup has ${stored.keyCount}`;
-    throw new ToolError('drill.failed', `${label} serves other data than ${path}: it has ${counts}`);
+    throw new ToolError(
+      'drill.failed',
+      `${label} serves other data than ${path}: the hashes differ; it has ${counts}`,
+    );
   }
   const { origin, verdict } = restored;
+  const isUnconfirmed = restored.digest === 'skipped' || restored.digest === 'absent';
   return {
     ...served,
     path,
     server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
     alarms: [...new Set(served.alarms)],
     isLossy: verdict === 'PARTIAL' || origin?.isLossy === true,
-    notes: origin?.changes ?? [],
+    notes: [...(origin?.changes ?? []), ...(isUnconfirmed ? ['no SHA-256 has confirmed its values'] : [])],
     output,
     restoreMs,
     startMs,
