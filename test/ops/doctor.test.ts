@@ -63,6 +63,11 @@ test('is undecided about sound files of another machine, and prints the last err
   assert.ok(report.notChecked.some(({ id }) => id === 'port-in-use'));
 });
 
+test('names a missing revocation list', async (t) => {
+  const { causes } = await examine(t, pod('--peer-crl-file=/etc/kubernetes/pki/etcd/none.crl'));
+  assert.equal(causes[0]!.id, 'tls-file');
+});
+
 test('does not start a member that would found a new cluster', async (t) => {
   const report = await examine(t, {
     'etc/kubernetes/etcd.yaml': pod()[MANIFEST]!,

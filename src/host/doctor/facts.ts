@@ -28,7 +28,7 @@ import {
   type PeerAnswer,
   type ProbeFailure,
 } from './probes.ts';
-import { type Denial, type DiskSpace, findDenials, readDiskSpace } from './storage.ts';
+import { type Denial, type DiskSpace, findDenials, findMissingFiles, readDiskSpace } from './storage.ts';
 
 /** Limit on the guessed URLs that are asked. */
 const CALLERS_MAX = 32;
@@ -54,6 +54,7 @@ export interface HostFacts {
   version: MinorVersion | undefined;
   pairs: PairFile[];
   denials: Denial[];
+  missingFiles: string[];
   disks: DiskSpace[];
   data: MemberSummary;
   /** Set if the data is that of another member. `data` then has no member id. */
@@ -131,6 +132,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
   ];
   const local = {
     denials: findDenials(host, pairs),
+    missingFiles: findMissingFiles(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
     copiedFrom,

@@ -23,7 +23,7 @@ import {
 } from '../processes.ts';
 import { readMemberProcess } from '../readers/process.ts';
 import { Root } from '../root.ts';
-import { settingList } from '../settings/launch.ts';
+import { settingList, settingText } from '../settings/launch.ts';
 
 const LISTEN_FLAGS = [
   'listen-peer-urls',
@@ -81,16 +81,18 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const database = identityIfVisible(memberDatabaseOf(join(dataDirOf(host), 'member')));
   const writers = database ? writersOf(database) : [];
   // etcd listens before it opens its database, and keeps running if that is deleted.
-  const pid = listeners
+  const listening = listeners
     .map((one) => one.pid)
-    .find((one) => one !== undefined && (writers.includes(one) || usesDataDir(one, host)));
+    .find((one) => one !== undefined && (writers.includes(one) || hasSameSettings(one, host)));
   const locker = database && lockHolderIn(readProcessFile('/proc/locks') ?? '', database);
   const lockPid =
     locker === undefined
       ? undefined
       : readProcessFile(`/proc/${locker}/comm`)
         ? Number(locker)
-        : writers.find((one) => one !== pid);
+        : writers.find((one) => one !== listening);
+  // An etcd that has failed after its start can keep the lock without its ports.
+  const pid = listening ?? (lockPid !== undefined && hasSameSettings(lockPid, host) ? lockPid : undefined);
   const isBound = await Promise.all(urls.map(canBind));
   return {
     pid,
@@ -113,13 +115,16 @@ function identityIfVisible(path: string): FileIdentity | undefined {
   }
 }
 
-function usesDataDir(pid: number, host: Host): boolean {
+/** Returns whether a process is an etcd with the data directory and the peer port of the host's. */
+function hasSameSettings(pid: number, host: Host): boolean {
   try {
     const running = readMemberProcess(new Root(), pid);
-    const [own, other] = [host, running].map((one) => one && identityIfVisible(dataDirOf(one)));
+    const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
+    if (!running || portsOf(running) !== portsOf(host)) return false;
+    const [own, other] = [host, running].map((one) => identityIfVisible(dataDirOf(one)));
     return own && other
       ? own.dev === other.dev && own.ino === other.ino
-      : running !== undefined && dataDirOf(running) === dataDirOf(host);
+      : dataDirOf(running) === dataDirOf(host);
   } catch (error) {
     if (error instanceof ToolError) return false;
     throw error;

@@ -4,8 +4,9 @@ import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs
 import { basename, dirname, join } from 'node:path';
 import { isDirectory, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
 import type { PairFile } from '../certificates.ts';
-import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
+import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import type { Account } from '../root.ts';
+import { settingList, settingText } from '../settings/launch.ts';
 
 const BITS = { r: 4, w: 2, x: 1 } as const;
 type Permission = keyof typeof BITS;
@@ -70,6 +71,18 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
         : [];
     }),
   );
+}
+
+/** Returns the revocation lists and the keys for tokens that the settings name, and that do not exist. */
+export function findMissingFiles({ settings, view }: Host): string[] {
+  const keys = settingList(settings, 'auth-token').flatMap(
+    (option) => /^(?:pub|priv)-key=(.+)/.exec(option)?.[1] ?? [],
+  );
+  const lists = [settingText(settings, 'peer-crl-file'), settingText(settings, 'client-crl-file')].filter(
+    Boolean,
+  );
+  const paths = [...lists, ...keys].map((path) => localPathIn(view, path));
+  return paths.filter((path) => accessError(path, constants.F_OK) === 'ENOENT');
 }
 
 function segmentsIn(walDir: string): string[] {

@@ -14,6 +14,7 @@ import {
   absenteesOf,
   clustersOf,
   endpointsOfOthers,
+  evidenceOfLaterWrites,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
@@ -129,6 +130,23 @@ export const checkDivergence: HostCheck = (facts) => {
     : [];
   const sharers = (hash: number): number => hashes.filter(([, one]) => one.hash === hash).length;
   const differs = hashes.some(([, { hash }]) => sharers(hash) < hashes.length);
+  const cluster = ownClusterOf(facts);
+  // A stopped member cannot be ahead of a leader of the same history.
+  const later =
+    cluster &&
+    !facts.isRunning &&
+    endpointsOfOthers(cluster).length > 0 &&
+    obstacleToReplacing(cluster) === undefined
+      ? evidenceOfLaterWrites(facts, cluster)
+      : undefined;
+  if (later !== undefined) {
+    return {
+      summary: 'this member has another history than its cluster',
+      proof: [`the others have the same cluster id and a leader, but ${later}`],
+      steps: replaceSteps(facts, cluster),
+      avoid: 'Do not start or wipe this member before you have decided which data is right.',
+    };
+  }
   if (!differs && !isAlarmed) {
     const isCompared = hashes.some(([id]) => id === ownId) && hashes.length > 1;
     return isCompared || members.length <= 1 || !facts.isRunning
@@ -141,7 +159,6 @@ export const checkDivergence: HostCheck = (facts) => {
   const minority = hasMajority
     ? hashes.filter(([, { hash }]) => sharers(hash) < quorumOf(members)).map(([id]) => id)
     : [];
-  const cluster = ownClusterOf(facts);
   const disarm =
     isAlarmed && obstacleToReplacing(cluster) === undefined
       ? [step('Clear the alarm', `${ctlCommand(facts, endpointsOfOthers(cluster!))} alarm disarm`)]
@@ -166,7 +183,13 @@ export const checkDivergence: HostCheck = (facts) => {
       ),
     ],
     steps: minority.includes(ownId!)
-      ? [...replace, ...(isComplete ? disarm : [])]
+      ? [
+          step(
+            'If the others were wiped or restored while this member was away, stop here: the next steps give up the older history.',
+          ),
+          ...replace,
+          ...(isComplete ? disarm : []),
+        ]
       : [
           minority.length > 0
             ? step(

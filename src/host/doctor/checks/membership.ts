@@ -89,6 +89,21 @@ export const checkCopiedData: HostCheck = (facts) => {
   };
 };
 
+/** Returns the evidence that --force-new-cluster has removed this member. The cluster may then lack its last writes. */
+function evidenceOfForce({ hashes, data }: HostFacts, cluster: ClusterView): string | undefined {
+  const own = hashes?.get(data.memberId!);
+  const comparable = [...(hashes?.values() ?? [])].filter(
+    (one) => one !== own && one.compactRevision === own?.compactRevision,
+  );
+  if (comparable.some(({ hash }) => hash !== own!.hash))
+    return 'its keys differ from those of the others, as after --force-new-cluster there';
+  const gone = data.schema?.members.filter(({ id }) => cluster.members.every((one) => one.id !== id)) ?? [];
+  const isProvenPrefix = comparable.length > 0 && own!.hashRevision >= (data.revision ?? Infinity);
+  return gone.length > 1 && !isProvenPrefix
+    ? `${gone.map(nameOfMember).join(' and ')} were all removed, as by --force-new-cluster`
+    : undefined;
+}
+
 export const checkRemoval: HostCheck = (facts) => {
   const { memberId: id, schema } = facts.data;
   if (id === undefined) return undefined;
@@ -99,10 +114,6 @@ export const checkRemoval: HostCheck = (facts) => {
   const isUnlisted =
     witnesses.length > 0 && cluster!.peers.every(({ members }) => members!.every((one) => one.id !== id));
   if (!isRecorded && !isUnlisted) return withoutPeers(facts);
-  const own = facts.hashes?.get(id);
-  const hasOwnHash = [...(facts.hashes?.values() ?? [])].some(
-    (one) => one.compactRevision === own?.compactRevision && one.hash !== own.hash,
-  );
   return {
     summary: 'this member was removed from its cluster',
     proof: [
@@ -110,11 +121,7 @@ export const checkRemoval: HostCheck = (facts) => {
         ? `its id ${formatId(id)} is not among the members that ${namesOf(cluster!)} list`
         : `its database lists its own id ${formatId(id)} as removed`,
     ],
-    steps: replaceSteps(
-      facts,
-      cluster,
-      hasOwnHash ? 'its keys differ from those of the others, as after --force-new-cluster there' : undefined,
-    ),
+    steps: replaceSteps(facts, cluster, cluster && evidenceOfForce(facts, cluster)),
     avoid: 'Do not use --force-new-cluster: it would make a second cluster with the same id.',
   };
 };

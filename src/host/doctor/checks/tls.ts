@@ -92,6 +92,14 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
 const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
 
 export const checkTlsFiles: HostCheck = (facts) => {
+  if (facts.missingFiles.length > 0) {
+    return {
+      summary: 'a revocation list or a key for tokens is missing',
+      proof: facts.missingFiles.map((path) => `${path} does not exist`),
+      steps: [step('Copy it from another member.'), ...(facts.isRunning ? [] : restartSteps(facts))],
+      avoid: 'Do not remove the setting: it protects the cluster.',
+    };
+  }
   const broken = facts.pairs.filter(({ problem }) => problem !== undefined);
   const authorities = facts.pairs.flatMap(({ authorities: file, role }) =>
     file?.problem === undefined || role === 'operator' ? [] : file,
