@@ -94,13 +94,15 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   // An etcd that has failed after its start can keep the lock without its ports.
   const pid = listening ?? (lockPid !== undefined && hasSameSettings(lockPid, host) ? lockPid : undefined);
   const isBound = await Promise.all(urls.map(canBind));
+  // An etcd in a crash loop can have ended meanwhile.
+  const isStillLocked =
+    locker !== undefined && lockHolderIn(readProcessFile('/proc/locks') ?? '', database!) === locker;
   return {
     pid,
     portHolders: listeners
       .filter((one) => pid === undefined || one.pid !== pid)
       .map((one) => ({ ...one, ...holderOf(one.pid) })),
-    lockHolder:
-      locker === undefined || (pid !== undefined && lockPid === pid) ? undefined : holderOf(lockPid),
+    lockHolder: !isStillLocked || (pid !== undefined && lockPid === pid) ? undefined : holderOf(lockPid),
     unboundUrls: urls.filter((_, at) => !isBound[at]),
     addresses: Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)),
     callerUrls: callersOf(host, { sockets, owners }),

@@ -205,14 +205,15 @@ export const checkJoin: HostCheck = (facts) => {
 export const checkNestedRestore: HostCheck = (facts) => {
   const { nested, data, host } = facts;
   const revision = facts.own.metrics?.revision ?? data.revision ?? 0;
-  if (!nested || nested.revision <= revision) return undefined;
+  if (!nested || (nested.revision <= revision && !nested.isOlder)) return undefined;
+  const isCertain = nested.isOlder && nested.revision > revision;
   const dataDir = dataDirOf(host);
   const owner =
     host.account && host.account.uid !== 0
       ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(dataDir)}`]
       : [];
   const isSimple =
-    nested.isOlder &&
+    isCertain &&
     settingPath(host, 'wal-dir') === undefined &&
     dirname(dirname(nested.memberDir)) === dataDir &&
     !nested.memberDir.endsWith('/member/member');
@@ -240,7 +241,7 @@ export const checkNestedRestore: HostCheck = (facts) => {
           ),
         ],
     avoid: 'Do not let clients write meanwhile: the restored data lacks those writes.',
-    isWarning: !nested.isOlder,
+    isWarning: !isCertain,
   };
 };
 
@@ -330,7 +331,10 @@ export const checkPeers: HostCheck = (facts) => {
 export const checkClientUrls: HostCheck = ({ own, host, pairs }) => {
   // Without a client's pair, a rejection says nothing about the real clients.
   const hasClientPair = pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
-  const failures = (own.clientFailures ?? []).filter(({ kind }) => kind === 'silent' || hasClientPair);
+  const lacksTls = settingList(host.settings, 'listen-client-urls').every((url) => !addressOf(url).isSecure);
+  const failures = (own.clientFailures ?? []).filter(
+    ({ kind }) => kind === 'silent' || hasClientPair || (lacksTls && host.clients.length > 0),
+  );
   if (failures.length === 0 || !own.health?.isHealthy) return undefined;
   return {
     summary: 'clients cannot use an advertised URL of this member',

@@ -197,7 +197,8 @@ export const checkComingExpiry: HostCheck = (facts) => {
   };
 };
 
-type Mismatch = { pair: PairFile; text: string };
+/** `isRejection` is set if only a peer objects, and the files of this host show no fault. */
+type Mismatch = { pair: PairFile; text: string; isRejection?: boolean };
 
 function wrongNames(facts: HostFacts): Mismatch[] {
   const { settings } = facts.host;
@@ -258,6 +259,7 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
     : [{ pair: outgoing, text: `${outgoing.path} is not allowed for clients, as a peer needs it` }];
   const rejected = rejections.map(({ url, failure }) => ({
     pair: outgoing,
+    isRejection: true,
     text: `${url} rejects ${outgoing.path}: ${failure!.reason}`,
   }));
   return isAccepted || !isDated
@@ -278,6 +280,27 @@ function unrelatedClientCa({ pairs, nowMs }: HostFacts): string | undefined {
     : undefined;
 }
 
+function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep[] {
+  const unrelated = unrelatedClientCa(facts);
+  if (unrelated !== undefined)
+    return [
+      step(
+        `${unrelated} signs neither the server nor its clients. Correct that file or trusted-ca-file, and restart etcd.`,
+      ),
+    ];
+  if (found.every(({ isRejection }) => isRejection))
+    return [
+      step(
+        'The certificate fits the CA of this host. Compare that CA with the one of another member, and check peer-cert-allowed-cn there.',
+      ),
+    ];
+  return issueSteps(
+    facts,
+    found.map(({ pair }) => pair),
+    'create',
+  );
+}
+
 export const checkCertificateMatch: HostCheck = (facts) => {
   const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongIssuers(facts)];
   const answers = facts.peers.filter(({ members }) => members);
@@ -289,7 +312,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
   if (found.length === 0 && !hasWrongCa) return undefined;
-  const unrelated = unrelatedClientCa(facts);
+
   return {
     summary: hasWrongCa
       ? 'this member has another CA than its peers'
@@ -307,17 +330,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
           ),
           ...restartSteps(facts),
         ]
-      : unrelated !== undefined
-        ? [
-            step(
-              `${unrelated} signs neither the server nor its clients. Correct that file or trusted-ca-file, and restart etcd.`,
-            ),
-          ]
-        : issueSteps(
-            facts,
-            found.map(({ pair }) => pair),
-            'create',
-          ),
+      : mismatchSteps(facts, found),
     avoid: 'Do not turn the verification off: any host could then read and change the data.',
   };
 };
