@@ -64,7 +64,7 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
     {
       [UNIT]: UNIT_TEXT,
       'etc/default/etcd': 'DAEMON_ARGS=--config-file /etc/etcd.yml --name=flag',
-      'etc/etcd.yml': 'name: file\n',
+      'etc/etcd.yml': 'name: first\nname: file\n',
     },
     ['systemd', 'file', '/file.etcd'],
   ],

@@ -84,8 +84,8 @@ export function readConfigFile(file: string): Pick<Reading, 'settings' | 'unknow
 
 function parseFile(file: string): unknown {
   try {
-    // etcd reads YAML 1.1, in which `yes` and `on` mean true.
-    return parseYaml(readFileSync(file, 'utf8'), { version: '1.1' });
+    // etcd reads YAML 1.1, in which `yes` and `on` mean true. The last of two equal keys wins.
+    return parseYaml(readFileSync(file, 'utf8'), { version: '1.1', uniqueKeys: false });
   } catch (cause) {
     throw new UsageError('usage', `cannot read the configuration file: ${(cause as Error).message}`, {
       where: { file },
