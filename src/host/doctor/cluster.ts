@@ -82,6 +82,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
   const isOwn = ({ id, peerUrls }: Member): boolean =>
     id === ownIdOf(facts) || peerUrls.some((url) => facts.ownUrls.includes(url));
   const others = knownMembersOf(facts).filter((one) => !isOwn(one) && (hasStarted(one) || !one.isLearner));
+  const isAcceptedElsewhere = facts.peers.some(({ members, failure }) => members && !failure);
   return others.flatMap((member) => {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
     if (answers.some((one) => one.clusterId === clusterId && one.distrust === undefined)) return [];
@@ -94,7 +95,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
           : `it is a member of another cluster, ${formatId(other)}`;
     return {
       member,
-      isCertain: other !== undefined || failure?.kind !== 'rejected',
+      isCertain: other !== undefined || failure?.kind !== 'rejected' || isAcceptedElsewhere,
       text: `${nameOfMember(member)} at ${url}: ${reason}`,
     };
   });

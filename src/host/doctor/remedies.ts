@@ -175,7 +175,12 @@ export function replaceSteps(
       step('If they are lost for good, follow docs/recovery/quorum-lost.md.'),
     ];
   }
-  return isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
+  // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
+  const caution = step(
+    'If another member was wiped, restored or forced meanwhile, stop here: only this one may have some writes.',
+  );
+  const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
+  return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
 }
 
 function rancherSteps(facts: HostFacts): RemedyStep[] {

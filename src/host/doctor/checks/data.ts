@@ -183,13 +183,7 @@ export const checkDivergence: HostCheck = (facts) => {
       ),
     ],
     steps: minority.includes(ownId!)
-      ? [
-          step(
-            'If the others were wiped or restored while this member was away, stop here: the next steps give up the older history.',
-          ),
-          ...replace,
-          ...(isComplete ? disarm : []),
-        ]
+      ? [...replace, ...(isComplete ? disarm : [])]
       : [
           minority.length > 0
             ? step(
