@@ -124,7 +124,7 @@ interface Sample {
   member: HealthyMember;
   /** Revision of a linearizable read, which cannot be below that of any probe. */
   revision: number | undefined;
-  hashed: { hash: number; compactRevision: bigint } | undefined;
+  hashed: { hash: number; compactRevision: bigint; revision: bigint } | undefined;
 }
 
 /** Returns `unknown` if a request has failed, or a compaction has come between the hashes. */
@@ -132,12 +132,13 @@ function compareSamples(a: Sample, b: Sample): 'same' | 'different' | 'unknown' 
   if ((a.revision ?? Infinity) < b.member.revision || (b.revision ?? Infinity) < a.member.revision)
     return 'different';
   if (!a.hashed || a.hashed.compactRevision !== b.hashed?.compactRevision) return 'unknown';
+  if (a.hashed.revision !== b.hashed.revision) return 'unknown';
   return a.hashed.hash === b.hashed.hash ? 'same' : 'different';
 }
 
 /**
  * Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. `rivals` are
- * the remaining members that differ from the first, and `confirmed` those that have the hash of another one.
+ * the remaining members that differ from the first, and `confirmed` those that have the hash of a majority.
  */
 async function rankByAgreement(
   server: EndpointOptions,
@@ -151,7 +152,8 @@ async function rankByAgreement(
       sample.revision = (
         await client.call('Range', { key: Uint8Array.of(0), countOnly: true })
       ).header?.revision;
-      sample.hashed = await client.call('HashKV', { revision: commonRevision });
+      const { hash, compactRevision, header } = await client.call('HashKV', { revision: commonRevision });
+      sample.hashed = { hash, compactRevision, revision: commonRevision || BigInt(header?.revision ?? 0) };
     }).catch(failureOfMember);
     return sample;
   };
@@ -165,7 +167,10 @@ async function rankByAgreement(
     samples.some((one) => compareSamples(one, samples[0]!) === 'unknown');
     count++
   ) {
-    commonRevision = BigInt(Math.min(...samples.map(({ revision, member }) => revision ?? member.revision)));
+    const revisions = samples.map(({ revision, member }) => revision ?? member.revision);
+    // An idle cluster may be compacted at its revision. Only 0, the latest, then has a hash on every member.
+    const isIdle = revisions.every((revision) => BigInt(revision) === commonRevision);
+    commonRevision = isIdle ? 0n : BigInt(Math.min(...revisions));
     samples = await Promise.all(members.map(sampleOf));
   }
   const distinct = [...new Map(samples.map((one) => [one.member.memberId, one])).values()];
@@ -184,6 +189,8 @@ async function rankByAgreement(
   return {
     ranked: kept.map(({ member }) => member),
     rivals: rivals.map(({ member }) => member),
-    confirmed: kept.filter((one) => countOf(one, 'same') > 0).map(({ member }) => member),
+    confirmed: kept
+      .filter((one) => countOf(one, 'same') + 1 > distinct.length / 2)
+      .map(({ member }) => member),
   };
 }
