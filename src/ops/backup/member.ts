@@ -152,8 +152,14 @@ async function rankByAgreement(
       sample.revision = (
         await client.call('Range', { key: Uint8Array.of(0), countOnly: true })
       ).header?.revision;
-      const { hash, compactRevision, header } = await client.call('HashKV', { revision: commonRevision });
-      sample.hashed = { hash, compactRevision, revision: commonRevision || BigInt(header?.revision ?? 0) };
+      // For the revision of a compaction, etcd returns the hash from that time. Only 0, the latest, reads the keys again.
+      const asked = sample.revision === Number(commonRevision) ? 0n : commonRevision;
+      const { hash, compactRevision, header } = await client.call('HashKV', { revision: asked });
+      sample.hashed = {
+        hash,
+        compactRevision,
+        revision: asked || BigInt(header?.revision ?? commonRevision),
+      };
     }).catch(failureOfMember);
     return sample;
   };
@@ -168,9 +174,8 @@ async function rankByAgreement(
     count++
   ) {
     const revisions = samples.map(({ revision, member }) => revision ?? member.revision);
-    // An idle cluster may be compacted at its revision. Only 0, the latest, then has a hash on every member.
-    const isIdle = revisions.every((revision) => BigInt(revision) === commonRevision);
-    commonRevision = isIdle ? 0n : BigInt(Math.min(...revisions));
+
+    commonRevision = BigInt(Math.min(...revisions));
     samples = await Promise.all(members.map(sampleOf));
   }
   const distinct = [...new Map(samples.map((one) => [one.member.memberId, one])).values()];
