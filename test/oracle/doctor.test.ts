@@ -151,7 +151,10 @@ for (const [title, change] of Object.entries({
     await a.stop('SIGTERM');
     await b.stop();
     const restarted = title === 'were wiped' ? [b, c] : [c];
-    for (const node of restarted) (change(node), node.start());
+    for (const node of restarted) {
+      change(node);
+      node.start();
+    }
     await c.untilServing();
     for (let count = 0; count < 30; count++) await succeeded(c.etcdctl('put', 'new', 'x'));
     const { stdout } = await a.shell(doctorOf(a));
