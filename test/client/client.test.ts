@@ -117,16 +117,18 @@ test('sends a write past a member without a leader, and names that member if the
     await fakeMember(t, { Put: ok }),
   ];
   await (await clientAtFirst(t, [lonely, healthy])).call('Put', {});
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const onFailure = (error: unknown): void =>
-    void ((error as Error).message === NO_LEADER.message && t.mock.timers.tick(60_000));
-  await assert.rejects(
-    clientOf(t, [DOWN, lonely]).call('Put', {}, { timeoutMs: 60_000, onFailure }),
-    (error: Error) => {
-      assert.equal((error.cause as Error).message, `${lonely.endpoint}: etcdserver: no leader`);
-      return true;
-    },
-  );
+  let hasRefused = false;
+  const onFailure = (error: unknown): void => {
+    hasRefused ||= (error as Error).message === NO_LEADER.message;
+  };
+  // On a slow machine the deadline can pass before the member refuses, so it grows until then.
+  for (let timeoutMs = 200; ; timeoutMs *= 2) {
+    const call = clientOf(t, [DOWN, lonely]).call('Put', {}, { timeoutMs, onFailure });
+    const error = (await call.catch((failure: unknown) => failure)) as Error;
+    if (!hasRefused) continue;
+    assert.equal((error.cause as Error).message, `${lonely.endpoint}: etcdserver: no leader`);
+    return;
+  }
 });
 
 test('repeats a write without a user after a change of the users', async (t) => {
