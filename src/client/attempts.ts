@@ -23,7 +23,7 @@ export interface RequestOptions {
   signal?: AbortSignal | undefined;
   /** Makes a member without a leader fail the call. By default, a unary call then tries the next endpoint. */
   requiresLeader?: boolean | undefined;
-  /** Fails after one attempt for each endpoint, instead of retrying until the deadline. */
+  /** Fails after one attempt for each endpoint. Only an election is waited for, and only under a deadline. */
   failsFast?: boolean | undefined;
   /** Receives the error of each failed attempt, whether or not another one follows. */
   onFailure?: ((error: unknown) => void) | undefined;
@@ -130,7 +130,8 @@ export class Attempts {
     if (!canRetry || !isAllowed) throw error;
     // Every endpoint gets an attempt before the first pause.
     if (++this.#failureCount < pool.size) return;
-    if (this.#options.failsFast && !isSeeking) throw error;
+    const awaitsElection = isSeeking && this.#deadlineMs !== undefined;
+    if (this.#options.failsFast && !awaitsElection) throw error;
     await this.#pause();
   }
 
