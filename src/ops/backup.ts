@@ -28,10 +28,10 @@ import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { createFile, outputTo } from '../store/new-file.ts';
 import { type BackupDestination, openDestination } from './backup/destination.ts';
-import { chooseMembers, failureOfMember, type HealthyMember } from './backup/member.ts';
+import { chooseMembers, failureOfMember, type HealthyMember, withMember } from './backup/member.ts';
 import { type BackupName, formatBackupName, parseBackupName } from './backup/name.ts';
 import { packBackup } from './backup/packing.ts';
-import { receiveBackup } from './snapshot/fetch.ts';
+import { streamBackup } from './snapshot/fetch.ts';
 
 /** No job runs this long, so an older part of a file is that of a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
@@ -153,9 +153,7 @@ async function fetchFromAny(
   for (const [index, member] of members.entries()) {
     const { endpoint, alarms } = member;
     const path = join(directory, `backup ${index}`);
-    const fetched = await fetchFrom({ ...options, endpoint }, { member, path }, context).catch(
-      failureOfMember,
-    );
+    const fetched = await fetchFrom(options, { member, path }, context).catch(failureOfMember);
     if (fetched instanceof ToolError) errors.push(fetched);
     else if (fetched.damage) {
       damaged ??= fetched;
@@ -178,12 +176,11 @@ async function fetchFrom(
   { member, path }: { member: HealthyMember; path: string },
   { disk, signal, progress }: Context,
 ): Promise<Fetched> {
-  const { endpoint } = server;
-  const { clusterId } = member;
+  const { endpoint, clusterId } = member;
   const timeMs = Date.now();
   const pacer = new Pacer({ signal, progress: progress?.('fetching') });
   const { sizeBytes } = await createFile(disk, path, (file) =>
-    receiveBackup({ ...server, clusterId }, outputTo(file), pacer, signal),
+    withMember(server, member, signal, (client) => streamBackup(client, outputTo(file), pacer)),
   ).catch((error: unknown) => {
     if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
     throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, {
@@ -194,7 +191,7 @@ async function fetchFrom(
   assertAccessible(report);
   const damage = report.findings.find(countsAsDamage);
   const { revision = member.revision, keys: keyCount = 0 } = report.facts;
-  // A load balancer can send the request for the backup to another member than the probe.
+  // A gRPC proxy can send each request of one connection to another member.
   if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
     const message = `${endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
     throw new ToolError('backup.unhealthy', message);

@@ -114,10 +114,22 @@ for (const [id, code] of [
   test(`${code ? 'refuses' : 'accepts'} a load balancer whose answers differ in ${id}`, async (t) => {
     const source = await startBackupSource(t);
     let lastId = 0n;
-    Object.defineProperty(source, id, { get: () => ++lastId });
+    Object.defineProperty(source, id, { get: () => ++lastId % 3n });
     const running = run(source, scratch(t));
     await (code ? assert.rejects(running, { code }) : assert.doesNotReject(running));
   });
+
+test('takes no backup of a member that has replaced the compared one behind an endpoint', async (t) => {
+  const [first, ...others] = await Promise.all(
+    [1n, 2n, 3n].map((memberId) => startBackupSource(t, { memberId })),
+  );
+  Object.defineProperty(first, 'hash', { get: () => ((first!.memberId = 4n), 1) });
+  const { endpoint, warnings } = await run(first!, scratch(t), {
+    fallbacks: others.map((one) => one.endpoint),
+  });
+  assert.equal(endpoint, others[0]!.endpoint);
+  assert.match(warnings.join(), /no longer leads to member 1/);
+});
 
 test('takes the later of two members that differ, and prunes nothing', async (t) => {
   const [first, later] = await Promise.all(

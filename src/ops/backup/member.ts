@@ -1,4 +1,5 @@
 /** Chooses the members from which a backup may be taken. */
+import type { Client } from '../../client/client.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, type ErrorCode, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
@@ -7,6 +8,9 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
 const SAMPLES_MAX = 5;
+/** A balancer that chooses at random among five members misses one of them this often once in 7,500 runs. */
+const CONNECTIONS_MAX = 40;
+const BALANCER_HINT = 'pass the endpoint of each member';
 
 export interface HealthyMember {
   endpoint: string;
@@ -56,6 +60,33 @@ function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): 
       revision,
       alarms: errors.map((text) => text.trim()),
     };
+  });
+}
+
+/**
+ * Passes `use` a connection to this very member. A load balancer can send each connection to another one, whose data
+ * was not compared. Throws `backup.unhealthy` if no connection leads there.
+ */
+export async function withMember<T extends object>(
+  server: EndpointOptions,
+  { endpoint, clusterId, memberId }: HealthyMember,
+  signal: AbortSignal | undefined,
+  use: (client: Client) => Promise<T>,
+): Promise<T> {
+  for (let count = 0; count < CONNECTIONS_MAX; count++) {
+    const result = await withClient({ ...server, endpoint, fallbacks: [] }, signal, async (client) => {
+      const { header } = await client.call('Status', {}, { timeoutMs: ANSWER_TIMEOUT_MS });
+      if (header?.clusterId === clusterId)
+        return header.memberId === memberId ? await use(client) : undefined;
+      const ids = `${formatId(clusterId)} and ${formatId(header?.clusterId ?? 0n)}`;
+      throw new ToolError('backup.unhealthy', `${endpoint} leads to two clusters, ${ids}`, {
+        hint: BALANCER_HINT,
+      });
+    });
+    if (result) return result;
+  }
+  throw new ToolError('backup.unhealthy', `${endpoint} no longer leads to member ${formatId(memberId)}`, {
+    hint: BALANCER_HINT,
   });
 }
 
@@ -148,7 +179,7 @@ async function rankByAgreement(
   let commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
   const sampleOf = async (member: HealthyMember): Promise<Sample> => {
     const sample: Sample = { member, revision: undefined, hashed: undefined };
-    await withClient({ ...server, endpoint: member.endpoint, fallbacks: [] }, signal, async (client) => {
+    await withMember(server, member, signal, async (client) => {
       sample.revision = (
         await client.call('Range', { key: Uint8Array.of(0), countOnly: true })
       ).header?.revision;
@@ -160,6 +191,7 @@ async function rankByAgreement(
         compactRevision,
         revision: asked || BigInt(header?.revision ?? commonRevision),
       };
+      return sample;
     }).catch(failureOfMember);
     return sample;
   };

@@ -97,30 +97,18 @@ function keepFailed(
 /** Summary of a received backup, which ends with its SHA-256. */
 export type ReceivedBackup = Pick<FetchReport, 'serverVersion' | 'sizeBytes' | 'sha256'>;
 
-/** Writes the server's stream to `staged` and checks its SHA-256. With `memberId` or `clusterId`, the server must have that id. */
+/** Writes the server's stream to `staged` and checks its SHA-256. With `memberId`, the server must have that id. */
 export function receiveBackup(
-  options: EndpointOptions & { clusterId?: bigint },
+  options: EndpointOptions,
   staged: Pick<StagedFile, 'write'>,
   pacer: Pacer,
   signal: AbortSignal | undefined,
 ): Promise<ReceivedBackup> {
-  const { endpoint, memberId, clusterId } = options;
+  const { endpoint, memberId } = options;
   // A backup is the state of the one member that the caller chose.
   return withClient({ ...options, fallbacks: [] }, signal, async (client) => {
     if (memberId !== undefined) await assertMember(client, endpoint, memberId);
-    if (clusterId !== undefined) await assertCluster(client, endpoint, clusterId);
-    const backup = new IncomingBackup();
-    let left = 0;
-    let serverVersion: string | undefined;
-    for await (const { blob, remainingBytes, version } of client.stream('Snapshot', {})) {
-      serverVersion ??= version === '' ? undefined : version;
-      staged.write(blob, backup.size);
-      backup.add(blob);
-      left = remainingBytes;
-      if (pacer.isDue()) await pacer.yieldIfDue(backup.size, backup.size + left);
-    }
-    if (left > 0 || backup.size === 0) throw short(endpoint, backup.size, left);
-    return { serverVersion, sizeBytes: backup.size, sha256: backup.finish(endpoint) };
+    return await streamBackup(client, staged, pacer);
   }).catch((error: unknown) => {
     // The pacer's report of an interruption adds that nothing was changed.
     pacer.check();
@@ -128,19 +116,32 @@ export function receiveBackup(
   });
 }
 
+/** Like {@link receiveBackup}, with an open client that has one endpoint. */
+export async function streamBackup(
+  client: Client,
+  staged: Pick<StagedFile, 'write'>,
+  pacer: Pacer,
+): Promise<ReceivedBackup> {
+  const [endpoint = ''] = client.endpoints;
+  const backup = new IncomingBackup();
+  let left = 0;
+  let serverVersion: string | undefined;
+  for await (const { blob, remainingBytes, version } of client.stream('Snapshot', {})) {
+    serverVersion ??= version === '' ? undefined : version;
+    staged.write(blob, backup.size);
+    backup.add(blob);
+    left = remainingBytes;
+    if (pacer.isDue()) await pacer.yieldIfDue(backup.size, backup.size + left);
+  }
+  if (left > 0 || backup.size === 0) throw short(endpoint, backup.size, left);
+  return { serverVersion, sizeBytes: backup.size, sha256: backup.finish(endpoint) };
+}
+
 async function assertMember(client: Client, endpoint: string, wanted: bigint): Promise<void> {
   const { memberId: found = 0n } = (await client.call('Status', {})).header ?? {};
   if (found === wanted) return;
   const message = `${endpoint} is member ${formatId(found)}, but the directory is that of ${formatId(wanted)}`;
   throw new RefusedError('bundle.member', message, { hint: 'ask the server that runs on the directory' });
-}
-
-/** A load balancer can send each connection to another member. */
-async function assertCluster(client: Client, endpoint: string, wanted: bigint): Promise<void> {
-  const { clusterId: found = 0n } = (await client.call('Status', {})).header ?? {};
-  if (found === wanted) return;
-  const message = `${endpoint} leads to two clusters, ${formatId(wanted)} and ${formatId(found)}`;
-  throw new ToolError('backup.unhealthy', message, { hint: 'pass the endpoint of each member' });
 }
 
 function short(endpoint: string, size: number, left: number): CorruptError {
