@@ -14,6 +14,7 @@ import {
   isBackupEntry,
   isNamedAsBackup,
   layoutOfCompanion,
+  layoutOfFolder,
   parseGardenerName,
   reasonToSkip,
 } from './layouts.ts';
@@ -120,6 +121,23 @@ export class Contents {
   /** The archives that the choice of one database would leave unread. */
   get otherArchives(): string[] {
     return this.#databaseCount === 1 ? this.#namesOf('packed') : [];
+  }
+
+  /** Returns the paths of the backups that a layout expects in the selected folders, but that the archive lacks. */
+  lostBackups(directories: Iterable<string>): string[] {
+    const folders = new Map<string, string[]>();
+    for (const path of directories) if (this.#isSelected(path)) folders.set(path, []);
+    for (const name of this.#names) {
+      const folder = dirname(name);
+      if (!folders.has(folder) && this.#isSelected(folder)) folders.set(folder, []);
+      folders.get(folder)?.push(basename(name));
+    }
+    return [...folders].flatMap(([folder, names]) => {
+      const backup = layoutOfFolder(basename(folder), names)?.folder?.backup;
+      const isLost = backup !== undefined && !names.includes(backup) && !names.includes(nameWithin(backup));
+      const isChosen = this.choices.some((choice) => `${choice}/`.startsWith(`${folder}/`));
+      return isLost && !isChosen ? `${folder}/${backup}` : [];
+    });
   }
 
   /** Records that an archive holds a database too. */

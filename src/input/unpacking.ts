@@ -149,6 +149,11 @@ async function unpackSelection(
   if (unsupported) throw unsupportedEntry(unsupported);
   const name = chosen(contents, packed, writer.count);
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
+  for (const lost of contents.lostBackups(directories)) {
+    const message = `${path} lacks ${lost}, so ${name} may not be the newest backup`;
+    const hint = `to use that one, pass ${pathArgument(childOf(packed.address, name))}`;
+    damage.push({ code: 'bundle.part', severity: 'lossy', message, where: { file: path }, hint });
+  }
   const place = join(directory, name);
   // The layout matters too: etcd exits at an empty `proxy`, and commands warn about the WAL beside a database.
   for (const one of directories) makeUnlessTaken(join(directory, one));

@@ -183,6 +183,15 @@ test('does not repeat a presigned URL', async () => {
   });
 });
 
+test('reports a backup that is missing from a folder of kOps in an archive', async (t) => {
+  const files = { ...(await LAYOUTS['kOps']!(BACKUP, 1)), ...(await LAYOUTS['kOps']!(BACKUP, 2)) };
+  const [kept, lost] = Object.keys(files).filter((name) => name.endsWith('.gz')) as [string, string];
+  delete files[lost];
+  const archive = join(writeFiles(scratch(t), { 'a.tar': tarOf(files) }), 'a.tar');
+  assert.equal((await verifyAll([archive])).outcome, 'damage');
+  assert.equal((await verifyAll([join(archive, kept)])).outcome, 'good');
+});
+
 test('calls a compressed backup with a zeroed start damaged', async (t) => {
   const [[name, bytes]] = Object.entries(await LAYOUTS['kOps']!(BACKUP, 1)) as [[string, Uint8Array]];
   const folder = writeFiles(scratch(t), { [name]: Buffer.concat([Buffer.alloc(4096), bytes]) });
