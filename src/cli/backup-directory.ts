@@ -24,7 +24,7 @@ export async function withNewestBackup(
   const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   return new ToolError(error.code, message, {
-    hint: `use the newest: ${command}`,
+    hint: `unless the cluster had lost data by then, use the newest: ${command}`,
     cause: error,
   });
 }

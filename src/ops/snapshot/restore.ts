@@ -144,7 +144,8 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   assertOptionsApply(input, options);
   requestedBump(options);
   const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
-  // `--skip-hash-check` concerns only the digest of the backup, and not those of an archive around it.
+  if (options.isHashCheckSkipped && !options.acceptsLoss && input.damage.some(countsAsDamage))
+    context.notice?.('--skip-hash-check covers no archive and no folder of gardener; --accept-loss does');
   if (!options.acceptsLoss) input.assertSound();
   for (const { message } of input.damage) context.log.warn({ path }, message);
   if (input.isDirectory) recognise(path, input);
