@@ -20,6 +20,8 @@ export interface MemberSummary {
    * is one that is damaged or may not be read.
    */
   wal: 'absent' | 'unused' | 'used' | 'unknown';
+  /** Whether the WAL has only its first segment, and a bootstrap rather than a restore has written it. */
+  isBootstrapped?: boolean;
   memberId?: bigint;
   clusterId?: bigint;
   /** Absent if the database is missing or unreadable, as are the other facts of the database. */
@@ -80,22 +82,26 @@ function unlessDamaged(read: () => void): void {
   }
 }
 
-function readWalPart(walDir: string): Pick<MemberSummary, 'wal' | 'memberId' | 'clusterId'> {
+function readWalPart(
+  walDir: string,
+): Pick<MemberSummary, 'wal' | 'isBootstrapped' | 'memberId' | 'clusterId'> {
   const { segments } = isThere(walDir) && isDirectory(walDir) ? listSegments(walDir) : { segments: [] };
   if (segments.length === 0) return { wal: 'absent' };
   let isDamaged = false;
   let isUsed = segments.at(-1)!.sequence > 0;
+  let isBootstrapped = !isUsed;
   const reader = new WalReader(segments.slice(-1), {
     findings: ({ severity }) => void (isDamaged ||= severity !== 'note'),
   });
   for (const event of reader.events()) {
     const term = event.kind === 'entry' ? event.term : event.kind === 'snapshot' ? event.snapshot.term : 0;
     isUsed ||= term > RESTORE_TERM;
+    if (event.kind === 'snapshot' && term > 0) isBootstrapped = false;
     if (isUsed && reader.metadata) break;
   }
   if (!reader.metadata) return { wal: 'unknown' };
   const { nodeId: memberId, clusterId } = reader.metadata;
-  return { wal: isUsed ? 'used' : isDamaged ? 'unknown' : 'unused', memberId, clusterId };
+  return { wal: isUsed ? 'used' : isDamaged ? 'unknown' : 'unused', isBootstrapped, memberId, clusterId };
 }
 
 function readDatabasePart(path: string): Partial<MemberSummary> {

@@ -1,6 +1,6 @@
 /** Causes each fault in a cluster of real etcd. `doctor` must name it first, and its commands must repair the cluster. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
@@ -161,6 +161,17 @@ for (const [title, change] of Object.entries({
     assert.match(stdout, /may have writes that the cluster lacks/);
     assert.doesNotMatch(stdout, /member remove|member add|mv /);
   });
+
+test('warns of a wiped first node whose peers are stopped', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  utimesSync(a.path('/etc/kubernetes/manifests/etcd.yaml'), 1e9, 1e9);
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  rmSync(join(a.dataDir, 'member'), { recursive: true });
+  await a.syncPod();
+  await a.untilServing();
+  await assertNoAlarm(a, ['new-cluster']);
+});
 
 test('the other commands take their settings from a kubeadm host', { skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6', { 'experimental-initial-corrupt-check': 'true' });

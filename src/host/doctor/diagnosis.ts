@@ -72,6 +72,7 @@ const CHECKS = [
   ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
   ['slow-disk', 'cause', machine.checkSlowDisk],
   ['killed', 'cause', data.checkKills],
+  ['new-cluster', 'warning', membership.checkNewCluster, ...IDENTITY, 'nested-restore'],
   ['peer-down', 'warning', membership.checkPeers, ...IDENTITY, ...CERTIFICATES, 'no-quorum'],
   ['clock-skew', 'warning', membership.checkClocks],
   ['certificate-expiring', 'warning', tls.checkComingExpiry, 'certificate-expired'],

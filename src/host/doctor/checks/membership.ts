@@ -24,6 +24,7 @@ import type { HostFacts } from '../facts.ts';
 import { isUnspecified } from '../machine.ts';
 import {
   ctlCommand,
+  doctorCommand,
   loginSteps,
   moveAsideSteps,
   promoteCommand,
@@ -35,6 +36,9 @@ import {
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
+
+/** The kubelet starts a new manifest within this time. */
+const FIRST_START_MS_MAX = 10 * 60_000;
 
 const namesOf = ({ peers }: ClusterView): string =>
   peers.map(({ member }) => nameOfMember(member!)).join(' and ');
@@ -72,6 +76,26 @@ export const checkClusterId: HostCheck = (facts) => {
           ...replaceSteps(facts, other),
         ],
     avoid: 'Do not wipe the other members. If you are restoring all members, stop them and restore them too.',
+  };
+};
+
+/** The first node of kubeadm names no peers, so it founds a cluster whenever it starts without its data. */
+export const checkNewCluster: HostCheck = (facts) => {
+  const { host, data, times } = facts;
+  const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
+  if (host.kind !== 'kubeadm' || !data.isBootstrapped || !isLate || knownMembersOf(facts).length !== 1)
+    return undefined;
+  const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
+    (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
+  );
+  return {
+    summary: 'this member has probably lost its data, and has founded an empty cluster',
+    proof: [`its WAL was created at ${founded}, but ${host.source} has not changed since ${changed}`],
+    steps: [
+      step(`If it had peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`),
+      step('If it had none, follow docs/recovery/all-members-gone.md.'),
+    ],
+    avoid: 'Do not join other members to this one, and do not let a backup of it replace an older one.',
   };
 };
 
