@@ -94,6 +94,8 @@ function readWith(commands: readonly Command[], argv: readonly string[], program
   const found = findCommand(words, program);
   const command = select(found);
   const accepted = { ...GLOBAL_FLAGS, ...command?.flags };
+  for (const [name, { alias }] of Object.entries<Flag>(accepted))
+    for (const flag of parts.flags) if (flag.name === alias) flag.name = name;
   const foreign = parts.flags.find(({ name }) => !Object.hasOwn(accepted, name));
   if (foreign && command) parts.problems.push(foreign.name);
   const [problem] = parts.problems;
@@ -132,9 +134,8 @@ export function splitArguments(
   goFlags: readonly string[] = [],
 ): Parts {
   const known = new Map<string, Flag>();
-  for (const [name, flag] of tables.flatMap((flags) => Object.entries(flags))) {
-    if (!known.has(name)) known.set(name, flag);
-  }
+  for (const [name, flag] of tables.flatMap((flags) => Object.entries(flags)))
+    for (const spelling of [name, flag.alias ?? name]) if (!known.has(spelling)) known.set(spelling, flag);
   const parts: Parts = { known, words: [], flags: [], problems: [] };
   let i = 0;
   const next = (): string | undefined => argv[i++];

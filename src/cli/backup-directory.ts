@@ -12,7 +12,7 @@ import { flagText } from './flags.ts';
  */
 export async function withNewestBackup(
   error: ToolError,
-  { path, operands, flags }: CommandLine,
+  { path, operands, flags, command: definition }: CommandLine,
 ): Promise<ToolError> {
   const [directory = ''] = operands;
   const list = await listBackups(directory, {}, plainContext());
@@ -20,7 +20,9 @@ export async function withNewestBackup(
   const newest = list.isFolder ? newestBackupOf({ ...list, backups }) : undefined;
   if (newest === undefined || newest.path === directory) return error;
   const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
-  const words = flags.map(({ name, value }) => argument(`${flagText(name)}=${value}`));
+  const words = flags
+    .filter(({ name }) => name !== 'json' && !definition?.flags[name]?.isOperand)
+    .map(({ name, value }) => argument(`${flagText(name)}=${value}`));
   const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   return new ToolError(error.code, message, {

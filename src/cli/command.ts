@@ -2,7 +2,7 @@
 import type { Readable } from 'node:stream';
 import type { Context } from '../input/context.ts';
 import type { ExitStatus } from './exit.ts';
-import type { Flags, FlagValues } from './flags.ts';
+import type { Flag, Flags, FlagValues } from './flags.ts';
 import type { GLOBAL_FLAGS } from './shared-flags.ts';
 import type { Style } from './style.ts';
 
@@ -42,8 +42,10 @@ export interface Operands {
   areInputs?: boolean;
   /** Whether the operand is one backup. If it is a directory of backups, the error offers the newest. */
   isOneBackup?: boolean;
-  /** Flag that the only operand stands for. The command reads the flag. */
-  flag?: string;
+  /** Flags that the only operand can stand for. The command reads the flags. */
+  flags?: readonly string[];
+  /** Set if the first operand is not the input of the command. */
+  isNotInput?: boolean;
   /**
    * How etcdutl handles a wrong number of operands. With `own`, it prints its own message and exits with 128. With
    * `cobra`, it prints `accepts 1 arg(s)` and exits with 1. With `ignore`, it runs the command anyway.
@@ -77,7 +79,16 @@ export interface Command {
   run(call: CommandCall): Promise<ExitStatus | void>;
 }
 
-/** Returns `command` unchanged. The signature makes the compiler check that `run` reads only defined flags. */
+const INPUT_FLAG: Flag = {
+  kind: 'text',
+  isOperand: true,
+  text: 'Read this input; the same as the first argument',
+};
+
+/**
+ * Adds `--data-dir` to a command that takes an input, unless it defines that flag itself. The signature makes the
+ * compiler check that `run` reads only defined flags.
+ */
 export function defineCommand<const F extends Flags>(
   command: Omit<Command, 'flags' | 'required' | 'run'> & {
     flags: F;
@@ -85,5 +96,8 @@ export function defineCommand<const F extends Flags>(
     run: (call: CommandCall<NoInfer<F>>) => Promise<ExitStatus | void>;
   },
 ): Command {
-  return command as Command;
+  const hasInput = command.operands.max > 0 && !command.operands.isNotInput;
+  const flags =
+    hasInput && !('data-dir' in command.flags) ? { ...command.flags, 'data-dir': INPUT_FLAG } : command.flags;
+  return { ...command, flags } as Command;
 }

@@ -13,6 +13,10 @@ interface FlagBase {
   text: string;
   /** One-letter alias, as in `-w`. */
   short?: string;
+  /** Second long name, as in `--to`. */
+  alias?: string;
+  /** Whether the value is passed to the command as its first operand. */
+  isOperand?: boolean;
   /** Values that help and completion offer. */
   words?: readonly string[];
   /** Default value, written as on the command line. */

@@ -91,7 +91,7 @@ export function describeFlags(help: Argv, flags: Flags, group: string): void {
     help.option(name, {
       group: flag.group ?? group,
       describe: `${flag.text}${words}`,
-      ...(flag.short ? { alias: flag.short } : {}),
+      alias: [flag.short, flag.alias].filter((one) => one !== undefined),
       ...(flag.default === undefined ? {} : { default: flag.default, defaultDescription: flag.default }),
     });
   }

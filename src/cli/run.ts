@@ -9,6 +9,7 @@ import { flagText, flagValues } from './flags.ts';
 import type { NamedOutput } from './output-names.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
+import { withOneSpelling } from './spellings.ts';
 import { chooseStyle, COMPAT_VARIABLE, type Style, styleOf } from './style.ts';
 
 /** Runs the command and returns its exit code. Never throws. */
@@ -33,11 +34,15 @@ export async function run(invocation: Invocation): Promise<number> {
     if (native.path[0] === 'ctl') return await runAsCtl(invocation, 'etcdkit ctl');
     style = chooseStyle({ ...surroundings, flag: native.given.get('compat') });
     line = style.compat ? await readCommandLine(argv, style.program) : native;
-    return await runCommand(withOperandAsFlag(line), style, environment);
+    // etcdutl ignores the operands of some commands.
+    if (style.compat && line.command?.operands.upstream === 'ignore' && line.given.has('data-dir'))
+      line = { ...line, operands: [] };
+    line = withOneSpelling(line);
+    return await runCommand(line, style, environment);
   } catch (caught) {
     const thrown = firstErrorOf(caught);
     const error = line && !style.compat ? await withBackupHint(thrown, line) : thrown;
-    writeError(describeError(error, style, line?.given.get('log-level') === 'debug'));
+    writeError(describeError(error, style, { isVerbose: line?.given.get('log-level') === 'debug' }));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return codeOf(exitStatusOf(error), style, { command: line?.command, error });
@@ -49,22 +54,6 @@ async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ct
   const at = program === 'etcdctl' ? -1 : invocation.argv.findIndex((word) => /^ctl?$/.test(word));
   const { runCtl } = await import('./ctl/run.ts');
   return runCtl({ ...invocation, argv: invocation.argv.filter((_, index) => index !== at) }, program);
-}
-
-/** Rewrites an operand that stands for a flag, as in `snapshot save FILE`, as that flag. */
-function withOperandAsFlag(line: CommandLine): CommandLine {
-  const { command, operands } = line;
-  const name = command?.operands.flag;
-  if (name === undefined || operands.length !== 1 || line.problem || line.wantsHelp) return line;
-  if (line.given.has(name))
-    throw new UsageError('usage.arguments', `${command!.name} takes either an argument or ${flagText(name)}`);
-  const value = operands[0]!;
-  return {
-    ...line,
-    operands: [],
-    flags: [...line.flags, { name, value }],
-    given: new Map([...line.given, [name, value]]),
-  };
 }
 
 async function runCommand(

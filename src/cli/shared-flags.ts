@@ -11,6 +11,7 @@ export const GLOBAL_FLAGS = {
     default: 'simple',
     text: 'Set the output format',
   },
+  json: { kind: 'boolean', text: 'Print JSON, like --write-out json' },
   timeout: {
     kind: 'duration',
     default: '10s',
@@ -76,7 +77,7 @@ export const OPTIONAL_HOST_FLAGS = {
 /** Flag definitions that several commands reuse. Each command picks the ones that it accepts. */
 export const SHARED_FLAGS = {
   rev: { kind: 'integer', min: 0, default: '0', text: 'Read at this revision; 0 is the latest' },
-  until: { kind: 'text', text: 'Stop at a revision, index:N, before-delete:KEY or an RFC 3339 time' },
+  until: { kind: 'text', text: 'Stop at a revision, index:N, before-delete:KEY, or a time such as "1h ago"' },
   'keep-tail': { kind: 'boolean', text: 'Apply WAL entries that are not known to be committed' },
   'accept-loss': { kind: 'boolean', text: 'Restore what is left of a damaged input, even if data is lost' },
   'skip-hash-check': { kind: 'boolean', text: 'Accept a file whose SHA-256 is missing or wrong' },
@@ -96,7 +97,7 @@ export const SHARED_FLAGS = {
     words: ['file', 'pages', 'content', 'schema', 'log'],
     text: 'Check only these layers, separated by commas (default: all)',
   },
-  json: { kind: 'boolean', text: 'Print JSON, like --write-out json' },
+  verbose: { kind: 'boolean', text: 'Also print the details, such as codes and sums of bytes' },
   'wal-dir': { kind: 'text', text: 'Use this WAL directory instead of the one in the data directory' },
   'data-dir': { kind: 'text', text: 'Use this data directory (the one that contains member/)' },
   output: {
@@ -113,10 +114,12 @@ export const SHARED_FLAGS = {
   'ignore-cluster-id': { kind: 'boolean', text: 'Apply the WAL even if it belongs to another cluster' },
   'target-version': {
     kind: 'text',
+    alias: 'to',
     words: VERSIONS,
     text: 'Write the result for this etcd version',
   },
   namespace: { kind: 'text', short: 'n', text: 'Select only objects in this namespace' },
+  selector: { kind: 'text', short: 'l', text: 'Select objects by their labels, such as app=web,tier!=cache' },
   'all-namespaces': {
     kind: 'boolean',
     short: 'A',

@@ -8,6 +8,7 @@ import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
 import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
 import { type Flags, flagValues } from '../../src/cli/flags.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/cli/shared-flags.ts';
+import { withOneSpelling } from '../../src/cli/spellings.ts';
 import { ROOT } from './program.ts';
 
 const commands = await loadCommands();
@@ -78,5 +79,37 @@ test('messages name only flags that exist', () => {
     for (const [, name] of readFileSync(join(folder, path), 'utf8').matchAll(/flagText\('([^']+)'\)/g)) {
       assert.ok(names.has(name!), `${path}: ${name}`);
     }
+  }
+});
+
+/** Commands that read no files, and the two whose `--data-dir` is the directory that they write. */
+const WITHOUT_INPUT = ['doctor', 'backup', 'version', 'completion'];
+const WRITERS = ['snapshot restore', 'serve'];
+
+test('every command that reads takes its input as an argument or as --data-dir', async () => {
+  for (const { name, operands } of commands.filter(
+    (one) => ![...WITHOUT_INPUT, ...WRITERS].includes(one.name),
+  )) {
+    // The argument of `save` is its input only if the output is named.
+    const start = [...name.split(' '), ...(name === 'snapshot save' ? ['-o', 'out'] : [])];
+    const inputsOf = async (...words: string[]): Promise<unknown> => {
+      const line = withOneSpelling(await readCommandLine([...start, ...words], 'etcdkit'));
+      assert.equal(line.problem, undefined, name);
+      return operands.flags ? [line.given.get('data-dir'), ...line.operands] : line.operands;
+    };
+    assert.ok(operands.max > 0, name);
+    assert.deepEqual([await inputsOf('in'), await inputsOf('--data-dir', 'in')], [['in'], ['in']], name);
+  }
+});
+
+test('every command takes --json, and a version as --target-version or --to', async () => {
+  for (const { name, flags } of commands) {
+    const read = async (...words: string[]): Promise<ReadonlyMap<string, string>> =>
+      withOneSpelling(await readCommandLine([...name.split(' '), ...words], 'etcdkit')).given;
+    assert.equal((await read('--json')).get('write-out'), 'json', name);
+    if (name === 'serve') continue;
+    const versions = Object.keys(flags).filter((flag) => flags[flag]!.words?.includes('3.6'));
+    assert.deepEqual(versions, 'target-version' in flags ? ['target-version'] : [], name);
+    if (versions.length > 0) assert.equal((await read('--to', '3.6')).get('target-version'), '3.6', name);
   }
 });
