@@ -36,6 +36,7 @@ const LOADERS: Readonly<Record<string, () => Promise<Command>>> = {
   compare: async () => (await import('./commands/compare.ts')).compare,
   'k8s ls': async () => (await import('./commands/k8s/ls.ts')).ls,
   'k8s get': async () => (await import('./commands/k8s/get.ts')).get,
+  'k8s deleted': async () => (await import('./commands/k8s/deleted.ts')).deleted,
   'k8s kinds': async () => (await import('./commands/k8s/kinds.ts')).kinds,
   'k8s dump': async () => (await import('./commands/k8s/dump.ts')).dump,
   'k8s extract': async () => (await import('./commands/k8s/extract.ts')).extract,

@@ -6,6 +6,7 @@ import { latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { membersOf } from '../format/kube/members.ts';
 import { decodeKubeValue } from '../format/kube/value.ts';
+import type { JsonObject } from '../format/proto/json-ids.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 
@@ -33,7 +34,7 @@ export async function findDeletion(
     isGone = record.isTombstone;
     const requestedAt = isGone
       ? undefined
-      : deletionTimeOf(value.subarray(record.valueStart, record.valueEnd));
+      : deletionTimeOf(decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object);
     if (isGone || requestedAt !== undefined) found ??= { revision: record.main, requestedAt };
     else found = undefined;
   });
@@ -41,10 +42,8 @@ export async function findDeletion(
 }
 
 /** Returns the time of the delete request. Kubernetes stores the end of the grace period instead. */
-function deletionTimeOf(value: Uint8Array): string | undefined {
-  const { deletionTimestamp, deletionGracePeriodSeconds } = membersOf(
-    decodeKubeValue(value).object?.['metadata'],
-  );
+export function deletionTimeOf(object: JsonObject | undefined): string | undefined {
+  const { deletionTimestamp, deletionGracePeriodSeconds } = membersOf(object?.['metadata']);
   if (typeof deletionTimestamp !== 'string') return undefined;
   const time = new Date(Date.parse(deletionTimestamp) - Number(deletionGracePeriodSeconds ?? 0) * 1000);
   return Number.isNaN(time.getTime()) ? deletionTimestamp : time.toISOString().replace('.000', '');

@@ -52,7 +52,7 @@ async function bracket(
 }
 
 /** Returns the newest time at which the object was changed, or 0 if it has none. */
-function newestTimeOf(object: JsonObject = {}): number {
+export function newestTimeOf(object: JsonObject = {}): number {
   const { creationTimestamp, managedFields } = membersOf(object['metadata']);
   const renewal = object['kind'] === 'Lease' ? membersOf(object['spec'])['renewTime'] : undefined;
   const times = [creationTimestamp, renewal, ...itemsOf(managedFields).map(({ time }) => time)];

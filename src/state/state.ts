@@ -72,6 +72,10 @@ export class State {
   readonly database: Database<Source>;
   /** Rows of all buckets. Bucket `key` excludes records above `revision`. */
   readonly rows: BackendView;
+  /** The same rows, up to the newest revision. */
+  readonly newestRows: BackendView;
+  /** Whether etcd runs on the input. */
+  readonly isLive: boolean;
   readonly revision: number;
   /** Newest stored revision, even if an older one was requested. */
   readonly newestRevision: number;
@@ -93,6 +97,8 @@ export class State {
     this.databaseName = fields.databaseName;
     this.database = fields.database;
     this.rows = fields.rows;
+    this.newestRows = fields.newestRows;
+    this.isLive = fields.isLive;
     this.revision = fields.revision;
     this.newestRevision = fields.newestRevision;
     this.compactRevision = fields.compactRevision;
@@ -168,7 +174,7 @@ export async function readOpenedState<T>(
   const { database } = opened;
   try {
     const state = await openState(
-      { path, input: files, databaseName: input.withDisplayPaths(files.database), database, base },
+      { path, input: files, databaseName: input.withDisplayPaths(files.database), database, base, isLive },
       options,
       findings,
       context,
@@ -257,10 +263,12 @@ class Damage {
   }
 }
 
-type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database'> & { base: Base | undefined };
+type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive'> & {
+  base: Base | undefined;
+};
 
 async function openState(
-  { path, input, databaseName, database, base }: Opening,
+  { path, input, databaseName, database, base, isLive }: Opening,
   { revision: asked = 0, until, encryptionConfig }: StateOptions,
   damage: Damage,
   context: Context,
@@ -291,7 +299,12 @@ async function openState(
     ).resolveInMember(until, { rows: stored, revision: current, compactRevision, pacer }, base?.wal));
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`);
   const revision = point?.revision ?? asked;
-  assertHeldRevision(revision, { current, compactRevision, flag: until ? '--until' : '--rev' });
+  assertHeldRevision(revision, {
+    current,
+    compactRevision,
+    flag: until ? '--until' : '--rev',
+    input: isLive ? undefined : path,
+  });
   const isPast = revision !== 0 && revision < current;
   return new State({
     path,
@@ -299,6 +312,8 @@ async function openState(
     databaseName,
     database,
     rows: isPast ? new AtRevision(rows, revision) : rows,
+    newestRows: rows,
+    isLive,
     revision: isPast ? revision : current,
     newestRevision: current,
     compactRevision,

@@ -65,7 +65,7 @@ export async function resolveInMember(
   throw new ToolError(
     'mvcc.compacted',
     `revision ${point.revision} was compacted: the oldest available is ${state.compactRevision}`,
-    { hint: `the WAL still holds it: ${RECOVER_HINT}` },
+    { hint: `the WAL still holds it: etcdkit recover DATA-DIR --until ${point.revision} -o earlier.db` },
   );
 }
 

@@ -1,6 +1,7 @@
 /** Messages that tell the user about deleted objects and unknown fields, because the output contains neither. */
 import type { Deletions } from '../../../ops/inspect/k8s/objects.ts';
 import { flagText } from '../../flags.ts';
+import { wrapped } from '../../print/text.ts';
 
 interface Nothing {
   revision: number;
@@ -18,11 +19,11 @@ export function describeNothing({ revision, deletions }: Nothing): string {
     : `${count} of them were deleted, the last at revision ${last}`;
   const hint =
     lastRevision === undefined ? '' : `: ${flagText('rev')} ${lastRevision} shows the deleted objects`;
-  return `${none} ${what}${hint}.\n`;
+  return wrapped('', `${none} ${what}${hint}.`);
 }
 
 /** Returns the message about unknown fields, or an empty string. */
 export function describeUnknownFields(fields: readonly string[]): string {
   if (fields.length === 0) return '';
-  return `A newer Kubernetes wrote fields that are not shown: ${fields.join(', ')}\n`;
+  return wrapped('', `A newer Kubernetes wrote fields that are not shown: ${fields.join(', ')}`, 2);
 }

@@ -1,14 +1,17 @@
 /** The `k8s extract` command. */
 import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
+import { UsageError } from '../../../errors.ts';
 import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
-import { writeError, writeReport } from '../../output.ts';
+import { type Flags, flagText } from '../../flags.ts';
+import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Report } from '../../print/report.ts';
+import { hintLines, labeledLine, stepLines } from '../../print/text.ts';
+import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent.ts';
 import { objectsOptions } from './input.ts';
@@ -21,10 +24,12 @@ const FLAGS = {
     text: 'Write the manifests to this directory, which must be absent or empty',
   },
   namespace: SHARED_FLAGS.namespace,
+  selector: SHARED_FLAGS.selector,
   'apply-ready': {
     kind: 'boolean',
     text: 'Omit status, ids, addresses and generated objects, for kubectl apply',
   },
+  deleted: { kind: 'boolean', text: 'Write only the objects of --rev or --until that no longer exist' },
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
   'encryption-config': SHARED_FLAGS['encryption-config'],
@@ -52,12 +57,17 @@ export const extract = defineCommand({
 async function run(call: ExtractCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const [path = '', kind] = call.operands;
+  if (call.flags.deleted && call.flags.rev === 0 && call.flags.until === undefined)
+    throw new UsageError('usage', `${flagText('deleted')} needs ${flagText('rev')} or ${flagText('until')}`, {
+      hint: `to find the revision: etcdkit k8s deleted ${pathArgument(path)}`,
+    });
   const damage = new DamageReport();
   const options = {
     ...objectsOptions(call, damage.sink),
     kind,
     directory: call.flags.output!,
     isApplyReady: call.flags['apply-ready'],
+    isOnlyDeleted: call.flags.deleted,
   };
   const { extractObjects } = await import('../../../ops/inspect/k8s/extract.ts');
   const report = await extractObjects(path, options, await call.context());
@@ -67,9 +77,9 @@ async function run(call: ExtractCall): Promise<ExitStatus> {
   writeError(describeUnknownFields(report.unknownFields));
   const isIncomplete = damage.finish(path) !== 'good' || unreadable.length > 0;
   if (call.flags['write-out'] !== 'simple') print(describeExtract(report, isIncomplete));
-  else if (!isEmpty) writeReport(extractText(report, { isIncomplete, isApplyReady: options.isApplyReady }));
-  for (const cause of new Set(unreadable.map((object) => object.cause)))
-    writeError(`  hint: ${HINTS[cause]}\n`);
+  else if (!isEmpty)
+    writeVerdicts(call, extractText(report, { isIncomplete, isApplyReady: options.isApplyReady }));
+  for (const cause of new Set(unreadable.map((object) => object.cause))) writeError(hintLines(HINTS[cause]));
   if (isIncomplete) return 'damage';
   return fileCount === 0 ? 'failed' : 'good';
 }
@@ -86,20 +96,18 @@ function extractText(
   { isIncomplete, isApplyReady }: { isIncomplete: boolean; isApplyReady: boolean },
 ): string {
   const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${directory}`;
-  const lines = [`${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, as of revision ${revision}`];
-  for (const { key, reason } of unreadable) lines.push(`  unreadable ${key}: ${reason}`);
-  for (const { reason, count, first } of leftOut) {
-    lines.push(`  left out   ${first}${count > 1 ? ` and ${count - 1} more` : ''}: ${reason}`);
-  }
-  for (const volume of keptVolumes) {
-    lines.push(`  volume     before a claim can have ${volume} back: kubectl patch pv ${volume} ${RELEASE}`);
-  }
-  if (isApplyReady && fileCount > 0) {
-    const apply = `kubectl apply -f ${pathArgument(directory)}`;
-    if (isIncomplete) lines.push('To apply only this incomplete result:', `  ${apply}`);
-    else lines.push(`  then       ${apply}`);
-  }
-  return `${lines.join('\n')}\n`;
+  let text = `${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, as of revision ${revision}\n`;
+  for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);
+  for (const { reason, count, first } of leftOut)
+    text += labeledLine('left out', `${first}${count > 1 ? ` and ${count - 1} more` : ''}: ${reason}`);
+  for (const volume of keptVolumes)
+    text += stepLines(
+      `Before a claim can have the volume ${volume} back`,
+      `kubectl patch pv ${volume} ${RELEASE}`,
+    );
+  if (!isApplyReady || fileCount === 0) return text;
+  const purpose = isIncomplete ? 'To apply only this incomplete result' : 'To create the objects';
+  return text + stepLines(purpose, `kubectl apply -f ${pathArgument(directory)}`);
 }
 
 /** Arguments of `kubectl patch` that release a retained volume by removing the uid of its deleted claim. */

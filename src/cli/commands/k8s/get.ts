@@ -6,7 +6,7 @@ import { type JsonObject, stringifyJson } from '../../../format/proto/json-ids.t
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
-import { writeError, writeOut } from '../../output.ts';
+import { writeBuffered, writeError, writeOut } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { formatOf } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
@@ -16,13 +16,14 @@ import { ls } from './ls.ts';
 
 const FLAGS = {
   namespace: SHARED_FLAGS.namespace,
+  selector: SHARED_FLAGS.selector,
   'all-namespaces': SHARED_FLAGS['all-namespaces'],
   output: {
     kind: 'choice',
     short: 'o',
     words: ['yaml', 'json'],
     default: 'yaml',
-    text: 'Print the object in this format',
+    text: 'Print the objects in this format',
   },
   'show-managed-fields': { kind: 'boolean', text: 'Keep metadata.managedFields' },
   rev: SHARED_FLAGS.rev,
@@ -36,14 +37,15 @@ type GetCall = CommandCall<typeof FLAGS>;
 
 export const get = defineCommand({
   name: 'k8s get',
-  summary: 'Print one Kubernetes object, as kubectl does',
+  summary: 'Print Kubernetes objects, as kubectl does',
   detail:
-    'Prints the object as the API server served it at that revision. An encrypted object needs --encryption-config. Without a name, lists the objects of that kind as k8s ls does.',
+    'Prints the object as the API server served it at that revision. An encrypted object needs --encryption-config. Without a name, lists the objects of that kind as k8s ls does, or with --output prints them as a List.',
   operands: { usage: '<file|dir> <kind> [name]', min: 1, max: 3, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s get backup.db deploy web -n shop', 'print a deployment as YAML'],
     ['k8s get backup.db pods -A', 'list the pods of all namespaces'],
+    ['k8s get backup.db pods -n shop -l app=web -o yaml', 'print the pods with a label'],
     ['k8s get backup.db secret/db-credentials -n shop -o json', 'print a secret as JSON'],
     ['k8s get backup.db cm app-config -n shop --rev 1200', 'print an object at an earlier revision'],
   ],
@@ -68,16 +70,50 @@ async function run(call: GetCall): Promise<ExitStatus | void> {
   return damage.finish(path);
 }
 
-function list(call: GetCall): ReturnType<typeof ls.run> {
-  const flag = ['output', 'show-managed-fields'].find((name) => call.given.has(name));
-  if (flag === undefined) return ls.run(call);
-  throw new UsageError(
-    'usage.arguments',
-    `${flagText(flag)} needs the name of one object: pod web, or pod/web`,
-    {
-      hint: 'etcdkit k8s extract writes the manifests of many objects',
-    },
-  );
+/** How a `List` of Kubernetes surrounds its items. An item is formatted on its own, so that memory stays constant. */
+const LISTS = {
+  yaml: {
+    head: 'apiVersion: v1\nitems:',
+    item: (object: JsonObject) => `\n${toYaml({ items: [object] }).slice('items:\n'.length, -1)}`,
+    between: '',
+    foot: (isEmpty: boolean) => `${isEmpty ? ' []' : ''}\nkind: List\n`,
+  },
+  json: {
+    head: '{\n    "apiVersion": "v1",\n    "items": [',
+    item: (object: JsonObject) => `\n${toIndentedJson(object).trimEnd().replaceAll(/^/gm, ' '.repeat(8))}`,
+    between: ',',
+    foot: (isEmpty: boolean) => `${isEmpty ? '' : '\n    '}],\n    "kind": "List"\n}\n`,
+  },
+};
+
+/** Prints a table as `k8s ls` does, or with `--output` the objects as a `List`. */
+async function list(call: GetCall): Promise<ExitStatus | void> {
+  const { flags, given, operands } = call;
+  if (!given.has('output') && flags['show-managed-fields'])
+    throw new UsageError(
+      'usage.arguments',
+      `${flagText('show-managed-fields')} needs a name or ${flagText('output')}`,
+    );
+  if (!given.has('output')) return await ls.run(call);
+  choosePrint(call);
+  const [path = '', kind] = operands;
+  const { head, item, between, foot } = LISTS[flags.output];
+  const damage = new DamageReport();
+  const options = {
+    ...objectsOptions(call, damage.sink),
+    kind,
+    showsManagedFields: flags['show-managed-fields'],
+  };
+  const unknown = new Set<string>();
+  let count = 0;
+  const { eachServedObject } = await import('../../../ops/inspect/k8s/get.ts');
+  await eachServedObject(path, options, await call.context(), ({ object, unknownFields }) => {
+    for (const field of unknownFields) unknown.add(field);
+    return writeBuffered((count++ === 0 ? head : between) + item(object));
+  });
+  writeBuffered((count === 0 ? head : '') + foot(count === 0));
+  writeError(describeUnknownFields([...unknown]));
+  return damage.finish(path);
 }
 
 /** Returns the formatter for the object. Throws `usage.format` before the input is opened. */

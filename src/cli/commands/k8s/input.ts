@@ -7,16 +7,21 @@ import { readUntil } from '../../until.ts';
 
 type ObjectFlags = Pick<
   typeof SHARED_FLAGS,
-  'rev' | 'until' | 'encryption-config' | 'registry-prefix' | 'wal-dir' | 'namespace'
+  'encryption-config' | 'registry-prefix' | 'wal-dir' | 'namespace'
+>;
+
+type OptionalFlags = Partial<
+  CommandCall<Pick<typeof SHARED_FLAGS, 'rev' | 'until' | 'all-namespaces' | 'selector'>>['flags']
 >;
 
 export function objectsOptions(
-  { flags }: { flags: CommandCall<ObjectFlags>['flags'] & { 'all-namespaces'?: boolean } },
+  { flags }: { flags: CommandCall<ObjectFlags>['flags'] & OptionalFlags },
   report: FindingSink,
 ): ObjectsOptions {
   return {
     revision: flags.rev,
-    until: readUntil(flags),
+    until: readUntil({ until: undefined, ...flags }),
+    selector: flags.selector,
     encryptionConfig: flags['encryption-config'],
     registryPrefix: flags['registry-prefix'],
     walDir: flags['wal-dir'],

@@ -15,6 +15,7 @@ import { objectsOptions } from './input.ts';
 
 const FLAGS = {
   namespace: SHARED_FLAGS.namespace,
+  selector: SHARED_FLAGS.selector,
   'all-namespaces': SHARED_FLAGS['all-namespaces'],
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,

@@ -42,6 +42,23 @@ export async function getObject(
   });
 }
 
+/** Calls `take` for each selected object until it returns false. An unreadable object is a finding. */
+export async function eachServedObject(
+  path: string,
+  options: ObjectsOptions & { showsManagedFields?: boolean },
+  context: Context,
+  take: (found: FoundObject) => boolean | Promise<boolean>,
+): Promise<void> {
+  await readObjects(path, options, context, async (objects) => {
+    for await (const stored of objects.chosen()) {
+      const value = objects.readableObjectOf(stored);
+      if (!value) continue;
+      const object = servedObject(value.object, { ...options, modRevision: stored.entry.modRevision });
+      if (!(await take({ object, unknownFields: value.unknownFields ?? [] }))) return;
+    }
+  });
+}
+
 function notFound(
   revision: number,
   deletions: Deletions | undefined,
@@ -53,7 +70,7 @@ function notFound(
   const { lastRevision } = deletions;
   const hint =
     lastRevision === undefined
-      ? 'its earlier versions were compacted'
+      ? `its earlier versions were compacted; to rebuild them from a WAL: etcdkit recover DATA-DIR --until ${deletions.revision - 1} -o earlier.db`
       : `--rev ${lastRevision} shows it as it was`;
   return new ToolError('kube.not-found', `${message}: it was deleted at revision ${deletions.revision}`, {
     hint,

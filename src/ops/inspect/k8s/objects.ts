@@ -1,5 +1,5 @@
 /** Reads the Kubernetes objects of a state in key order. */
-import { prefixEnd } from '../../../bytes/memory/order.ts';
+import { latin1, prefixEnd } from '../../../bytes/memory/order.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../../errors.ts';
@@ -11,17 +11,20 @@ import {
   registryRoot,
 } from '../../../format/kube/registry.ts';
 import type { Resource } from '../../../format/kube/resources.ts';
+import { parseSelector } from '../../../format/kube/selector.ts';
 import {
   decodeKubeHead,
   decodeKubeValue,
   type KubeHead,
   type KubeValue,
 } from '../../../format/kube/value.ts';
-import type { JsonValue } from '../../../format/proto/json-ids.ts';
+import type { JsonObject, JsonValue } from '../../../format/proto/json-ids.ts';
 import type { Context } from '../../../input/context.ts';
 import { type Deletion, findDeletion } from '../../../state/deletion.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
+import { encodeRevision } from '../../../store/mvcc/record.ts';
+import { eachRecord, type TakeRecord } from '../../../store/mvcc/records.ts';
 import { findRegistryPrefix } from './prefix.ts';
 import { type IsMeant, meaningOf } from './resource-words.ts';
 
@@ -35,6 +38,10 @@ export interface ObjectsOptions extends StateOptions {
   /** Whether to include the Namespace object itself. */
   withNamespace?: boolean;
   name?: string | undefined;
+  /** Label selector, as for `kubectl -l`. */
+  selector?: string | undefined;
+  /** Selects only the objects that no longer exist at the newest revision. */
+  isOnlyDeleted?: boolean | undefined;
 }
 
 /** An object's key and location, without its value. */
@@ -65,6 +72,7 @@ export async function readObjects<T>(
   context: Context,
   read: (objects: KubeObjects) => Promise<T>,
 ): Promise<T> {
+  const matches = options.selector === undefined ? undefined : parseSelector(options.selector);
   return readState(path, options, context, async (state) => {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     const { registryPrefix = await findRegistryPrefix(state.rows, pacer) } = options;
@@ -78,11 +86,27 @@ export async function readObjects<T>(
       range,
       report: state.report,
     });
-    return await read(new KubeObjects(state, directory, pacer, { ...options, registryPrefix }));
+    const deletedKeys = options.isOnlyDeleted ? await keysDeletedAfter(state, pacer) : undefined;
+    return await read(
+      new KubeObjects(state, directory, pacer, { ...options, registryPrefix, matches, deletedKeys }),
+    );
   });
 }
 
-type Selection = ObjectsOptions & { registryPrefix: string };
+/** Returns the keys, in `latin1`, that are deleted between the revision of the state and the newest one, and stay so. */
+async function keysDeletedAfter({ newestRows, revision, report }: State, pacer: Pacer): Promise<Set<string>> {
+  const keys = new Set<string>();
+  const note: TakeRecord = ({ isTombstone, keyStart, keyEnd }, { value }) =>
+    void keys[isTombstone ? 'add' : 'delete'](latin1(value, keyStart, keyEnd));
+  await eachRecord(newestRows, { pacer, report }, note, { from: encodeRevision(revision + 1, 0) });
+  return keys;
+}
+
+interface Selection extends ObjectsOptions {
+  registryPrefix: string;
+  matches: ((object: JsonObject) => boolean) | undefined;
+  deletedKeys: ReadonlySet<string> | undefined;
+}
 
 export class KubeObjects {
   readonly state: State;
@@ -117,9 +141,9 @@ export class KubeObjects {
     let isAnyMeant = false;
     for await (const object of this.#all()) {
       isAnyMeant ||= this.#isMeant(object.place);
-      if (!this.#isChosen(object.place)) continue;
+      if (!this.isChosen(object.place)) continue;
       if (object.entry.isDeleted) this.#noteDeletion(object.entry.modRevision);
-      else yield object;
+      else if (this.#passesFilters(object)) yield object;
     }
     if (!isAnyMeant && this.#unknownWord !== undefined) {
       if (this.#hasUnreadableDefinition)
@@ -131,7 +155,7 @@ export class KubeObjects {
           },
         );
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(this.#unknownWord)}`, {
-        hint: `etcdkit k8s kinds ${pathArgument(this.state.path)} lists the stored types`,
+        hint: `to list the stored types: etcdkit k8s kinds ${pathArgument(this.state.path)}`,
       });
     }
   }
@@ -165,7 +189,34 @@ export class KubeObjects {
     return { count, revision, namespace, lastRevision };
   }
 
-  #isChosen(place: RegistryKey): boolean {
+  get registryPrefix(): string {
+    return this.#options.registryPrefix;
+  }
+
+  #passesFilters(stored: StoredObject): boolean {
+    const { matches, deletedKeys } = this.#options;
+    if (deletedKeys?.has(stored.entry.key) === false) return false;
+    const object = matches && this.readableObjectOf(stored)?.object;
+    return !matches || (object !== undefined && matches(object));
+  }
+
+  /** Decodes the whole object. If that fails, reports a finding and returns undefined. */
+  readableObjectOf(stored: StoredObject): (KubeValue & { object: JsonObject }) | undefined {
+    const { object, ...value } = this.valueOf(stored);
+    if (object) return { ...value, object };
+    if (value.problem !== undefined) return undefined;
+    const isEncrypted = value.encoding === 'encrypted';
+    this.state.report({
+      code: isEncrypted ? 'kube.encrypted' : 'kube.kind',
+      severity: 'lossy',
+      where: { file: this.state.path },
+      message: `${stored.key} is left out: ${isEncrypted ? 'it is encrypted; pass --encryption-config' : 'its type is unknown'}`,
+    });
+    return undefined;
+  }
+
+  /** Returns whether the namespace, kind and name of an object are selected. */
+  isChosen(place: RegistryKey): boolean {
     const { namespace = place.namespace, withNamespace, name = place.name } = this.#options;
     if (withNamespace && place.kind === 'Namespace' && place.name === namespace) return true;
     return place.namespace === namespace && place.name === name && this.#isMeant(place);

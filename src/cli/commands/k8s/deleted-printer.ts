@@ -1,0 +1,136 @@
+/** Formats the report of `k8s deleted`: the deletions by time, namespace and kind, and the commands that undo them. */
+import { plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { formatTime } from '../../../bytes/text/time.ts';
+import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspect/k8s/deleted.ts';
+import { flagText } from '../../flags.ts';
+import { Columns } from '../../print/columns.ts';
+import type { ReportEntry } from '../../print/report.ts';
+import { stepLines, wrapped } from '../../print/text.ts';
+
+/** Number of commands for the latest incidents, besides those for whole namespaces. */
+const SHOWN_COMMANDS = 3;
+
+const secondText = (timeMs: number): string => formatTime(Math.floor(timeMs / 1000) * 1000);
+
+function timeText({ timeMs, isTimeExact }: DeletedObject): string {
+  return timeMs === undefined ? 'unknown' : `${isTimeExact ? '' : '~'}${secondText(timeMs)}`;
+}
+
+export function deletedText(
+  report: DeletedReport,
+  { sinceMs, isVerbose }: { sinceMs: number | undefined; isVerbose: boolean },
+): string {
+  const { path, incidents, newestMs } = report;
+  const count = incidents.reduce((sum, { objects }) => sum + objects.length, 0);
+  const since = sinceMs === undefined ? '' : ` since ${secondText(sinceMs)}`;
+  if (count === 0) {
+    const end = newestMs === undefined ? '' : `; its last dated write is of ${secondText(newestMs)}`;
+    return wrapped('', `${path} shows no deletion${since}${end}`, 2) + compactionLines(report, sinceMs);
+  }
+  const names = [
+    ...new Set(
+      incidents.filter(({ isWholeNamespace }) => isWholeNamespace).map(({ namespace }) => namespace),
+    ),
+  ];
+  const among =
+    names.length === 0
+      ? ''
+      : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${names.join(', ')}`;
+  const rows = incidents.flatMap((incident) => rowsOf(incident, isVerbose));
+  const table = new Columns(rows);
+  return [
+    wrapped('', `${path}: ${plural(count, 'object')} deleted${since}${among}`, 2),
+    table.head(),
+    ...rows.map((row) => table.row(row)),
+    compactionLines(report, sinceMs),
+    commandLines(report, isVerbose),
+  ].join('');
+}
+
+function rowsOf({ namespace = '<none>', objects }: Incident, isVerbose: boolean): ReportEntry[] {
+  const groups = isVerbose
+    ? objects.map((object) => [object])
+    : [...new Set(objects.map(({ kind }) => kind))].map((kind) => objects.filter((one) => one.kind === kind));
+  return groups.map(([first, ...more]) => [
+    { column: 'time', value: timeText(first!) },
+    { column: 'namespace', value: namespace },
+    { column: 'kind', value: first!.kind },
+    { column: 'name', value: first!.name + (more.length > 0 ? ` and ${more.length} more` : '') },
+  ]);
+}
+
+/** Points to `recover` for an incident that is compacted, or for a time before the compaction. */
+function compactionLines(
+  { path, incidents, compactRevision, oldestMs, isLive }: DeletedReport,
+  sinceMs: number | undefined,
+): string {
+  const compacted = incidents.find(({ isCompacted }) => isCompacted)?.objects[0];
+  const isBeyond = sinceMs === undefined ? incidents.length === 0 : sinceMs < (oldestMs ?? Infinity);
+  if (compactRevision <= 0 || (!compacted && !isBeyond)) return '';
+  const time = oldestMs === undefined ? '' : `, about ${secondText(oldestMs)}`;
+  const text = `The history is compacted up to revision ${compactRevision}${time}`;
+  if (!compacted && incidents.length > 0) return wrapped('', `${text}, so earlier deletions are not listed.`);
+  const until = compacted?.isTimeExact
+    ? secondText(compacted.timeMs! - 1000)
+    : sinceMs === undefined
+      ? 'TIME'
+      : secondText(sinceMs);
+  const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
+  return stepLines(
+    `${text}. To rebuild an earlier state from the WAL, add ${inputs}`,
+    `etcdkit recover ${isLive ? 'COPY' : pathArgument(path)} --until ${until} -o earlier.db`,
+  );
+}
+
+function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean): string {
+  const restorable = incidents.filter(({ command }) => command !== undefined);
+  const shown = restorable.filter(
+    (one, at) => isVerbose || one.isWholeNamespace || at >= restorable.length - SHOWN_COMMANDS,
+  );
+  const lines = shown.map(({ namespace, isWholeNamespace, objects, command }) => {
+    const place = namespace === undefined ? 'outside of namespaces' : `in ${namespace}`;
+    const what = isWholeNamespace
+      ? `the namespace ${namespace}`
+      : `what was deleted ${place} at ${timeText(objects[0]!)}`;
+    return stepLines(`To bring back ${what}, write its manifests`, command);
+  });
+  const hiddenCount = restorable.length - shown.length;
+  return [
+    ...lines,
+    hiddenCount > 0
+      ? stepLines(`${flagText('verbose')} prints the commands for ${plural(hiddenCount, 'earlier incident')}`)
+      : '',
+    isLive && shown.length > 0 ? stepLines('Run that now: the next compaction drops these revisions') : '',
+  ].join('');
+}
+
+/** Returns one entry per deleted object. */
+export function deletedEntries({ incidents }: DeletedReport): ReportEntry[] {
+  return incidents.flatMap(({ objects, revision, isCompacted, command }) =>
+    objects.map((object): ReportEntry => [
+      {
+        json: 'time',
+        field: 'Time',
+        column: 'time',
+        value: object.timeMs === undefined ? null : formatTime(object.timeMs),
+        cell: timeText(object),
+      },
+      { json: 'isTimeExact', field: 'Exact', value: object.isTimeExact },
+      {
+        json: 'namespace',
+        field: 'Namespace',
+        column: 'namespace',
+        value: object.namespace ?? null,
+        cell: object.namespace ?? '<none>',
+      },
+      { json: 'kind', field: 'Kind', column: 'kind', value: object.kind },
+      { json: 'name', field: 'Name', column: 'name', value: object.name },
+      { json: 'revision', field: 'Revision', column: 'revision', value: object.revision },
+      { json: 'existsAgain', field: 'Exists again', value: object.existsAgain },
+      { json: 'revisionBefore', field: 'Revision before', value: revision },
+      { json: 'isCompacted', field: 'Compacted', value: isCompacted },
+      { json: 'command', field: 'Command', value: command ?? null },
+    ]),
+  );
+}

@@ -1,0 +1,52 @@
+/** The `k8s deleted` command. */
+import { parseSince } from '../../../state/until-text.ts';
+import { type CommandCall, defineCommand } from '../../command.ts';
+import type { ExitStatus } from '../../exit.ts';
+import type { Flags } from '../../flags.ts';
+import { writeNotice, writeReport } from '../../output.ts';
+import { DamageReport } from '../../print/damage.ts';
+import { choosePrinter, formatOf } from '../../print/printer.ts';
+import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { deletedEntries, deletedText } from './deleted-printer.ts';
+import { objectsOptions } from './input.ts';
+
+const FLAGS = {
+  since: { kind: 'text', text: 'List only deletions since this time, such as 1h or "2026-03-02 09:00"' },
+  namespace: SHARED_FLAGS.namespace,
+  'all-namespaces': SHARED_FLAGS['all-namespaces'],
+  verbose: { kind: 'boolean', text: 'List every object, and the command for every incident' },
+  'encryption-config': SHARED_FLAGS['encryption-config'],
+  'registry-prefix': SHARED_FLAGS['registry-prefix'],
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+} as const satisfies Flags;
+
+export const deleted = defineCommand({
+  name: 'k8s deleted',
+  summary: 'List deleted Kubernetes objects, and the command that brings them back',
+  detail:
+    'Lists the deletions since the last compaction by time, namespace and kind. The API server compacts every five minutes, so be quick: the input may be the directory of a running member. Events and leases are listed only if they are named as the kind. A time with ~ is that of a write nearby.',
+  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, upstream: 'own' },
+  flags: FLAGS,
+  examples: [
+    ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last hour'],
+    ['k8s deleted backup.db secrets -n shop --verbose', 'list the deleted secrets of a namespace'],
+  ],
+  run,
+});
+
+async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
+  const print = choosePrinter(call);
+  const [path = '', kind] = call.operands;
+  const { since, verbose: isVerbose } = call.flags;
+  const sinceMs = since === undefined ? undefined : parseSince(since, writeNotice);
+  const damage = new DamageReport();
+  const { findIncidents } = await import('../../../ops/inspect/k8s/deleted.ts');
+  const report = await findIncidents(
+    path,
+    { ...objectsOptions(call, damage.sink), kind, sinceMs },
+    await call.context(),
+  );
+  if (formatOf(call) === 'simple') writeReport(deletedText(report, { sinceMs, isVerbose }));
+  else print({ entries: deletedEntries(report), isList: true });
+  return damage.finish(path);
+}

@@ -1,0 +1,243 @@
+/**
+ * `k8s deleted`: finds the deleted objects, dates them, and groups them into incidents.
+ *
+ * A first pass finds the keys that have a tombstone. A second one decodes only their records and those of the leases,
+ * which serve as the clock. Memory grows with the number of deleted objects since the last compaction.
+ */
+import { latin1 } from '../../../bytes/memory/order.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
+import { parseRegistryKey, type RegistryKey } from '../../../format/kube/registry.ts';
+import { decodeKubeValue } from '../../../format/kube/value.ts';
+import type { Context } from '../../../input/context.ts';
+import { deletionTimeOf } from '../../../state/deletion.ts';
+import { type DatedRevision, newestTimeOf } from '../../../state/kube-clock.ts';
+import { eachRecord } from '../../../store/mvcc/records.ts';
+import { reasonToLeaveOut } from './apply-ready.ts';
+import { type KubeObjects, type ObjectsOptions, readObjects } from './objects.ts';
+
+/** The cluster deletes these all the time, so they are listed only by name. */
+const EXPIRING = ['events', 'leases', 'masterleases'];
+/** Deletions in one namespace that are further apart are separate incidents. */
+const INCIDENT_GAP_MS = 60_000;
+
+export interface DeletedOptions extends Omit<ObjectsOptions, 'revision' | 'until' | 'name' | 'selector'> {
+  /** Earliest time in milliseconds since 1970. A deletion that may be later than this is listed. */
+  sinceMs?: number | undefined;
+}
+
+/** One deletion of a Kubernetes object. */
+export interface DeletedObject {
+  /** Undefined for a cluster-scoped object. */
+  namespace: string | undefined;
+  kind: string;
+  /** Name of the kind for `kubectl`, such as `deployments.apps`. */
+  resource: string;
+  name: string;
+  /** Revision at which the deletion began. The object was last intact at the revision before it. */
+  revision: number;
+  /** Milliseconds since 1970, or undefined if no object holds a time. */
+  timeMs: number | undefined;
+  /** Whether the object holds the time of the request. Otherwise the time is that of a write nearby. */
+  isTimeExact: boolean;
+  /** Whether the object was created again. */
+  existsAgain: boolean;
+  /** Whether the cluster creates the object by itself, like the pod of a deployment. */
+  isGenerated: boolean;
+}
+
+/** The deletion of a namespace with its objects, or other deletions in one namespace that are close in time. */
+export interface Incident {
+  namespace: string | undefined;
+  isWholeNamespace: boolean;
+  /** In the order of their revisions. */
+  objects: DeletedObject[];
+  /** Last revision before the incident. */
+  revision: number;
+  /** Whether that revision is compacted. */
+  isCompacted: boolean;
+  /** The command that writes the manifests. Undefined if they are compacted, or all generated. */
+  command: string | undefined;
+}
+
+export interface DeletedReport {
+  path: string;
+  /** Oldest first. */
+  incidents: Incident[];
+  /** Revision of the last compaction, or −1. Earlier deletions have left no record. */
+  compactRevision: number;
+  /** Times of the first dated write after the compaction and of the last one, in milliseconds since 1970. */
+  oldestMs: number | undefined;
+  newestMs: number | undefined;
+  /** Whether the input is the directory of a running member. */
+  isLive: boolean;
+}
+
+interface Found extends DeletedObject {
+  /** Revision of the tombstone. Infinity while a finalizer delays it. */
+  endRevision: number;
+}
+
+/** Reads the deletions since the last compaction. Throws `kube.registry` and `kube.kind` like the other listings. */
+export function findIncidents(
+  path: string,
+  options: DeletedOptions,
+  context: Context,
+): Promise<DeletedReport> {
+  return readObjects(path, { ...options, withNamespace: true }, context, async (objects) => {
+    const { state } = objects;
+    const { found, clock } = await readDeletions(objects, options, new Pacer({ signal: context.signal }));
+    const firstAfter = (revision: number): DatedRevision | undefined =>
+      clock.find((one) => one.revision > revision);
+    const isRecent = ({ objects: list }: Incident): boolean => {
+      const { timeMs, isTimeExact, revision } = list.at(-1)!;
+      const latestMs = isTimeExact ? timeMs : (firstAfter(revision)?.timeMs ?? timeMs);
+      return (latestMs ?? Infinity) >= (options.sinceMs ?? 0);
+    };
+    const { compactRevision, isLive } = state;
+    const incidents = groupIncidents(found).map((group): Incident => {
+      const revision = group.objects[0]!.revision - 1;
+      const isCompacted = revision < compactRevision;
+      const incident = { ...group, revision, isCompacted, command: undefined };
+      const isNeeded = group.objects.some(({ isGenerated }) => !isGenerated);
+      return isCompacted || !isNeeded
+        ? incident
+        : { ...incident, command: extractCommand(incident, state.path, options) };
+    });
+    const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
+    return {
+      path: state.path,
+      incidents: incidents.filter(isRecent),
+      compactRevision,
+      oldestMs,
+      newestMs,
+      isLive,
+    };
+  });
+}
+
+async function readDeletions(
+  objects: KubeObjects,
+  { kind }: DeletedOptions,
+  pacer: Pacer,
+): Promise<{ found: Found[]; clock: DatedRevision[] }> {
+  const { rows } = objects.state;
+  // The key directory has reported the malformed records.
+  const scan = { pacer, report: () => {} };
+  const watched = new Map<string, RegistryKey>();
+  const watch = (key: string): void => {
+    const place = parseRegistryKey(Buffer.from(key, 'latin1').toString(), objects.registryPrefix);
+    if (place && objects.isChosen(place) && (kind !== undefined || !EXPIRING.includes(place.resource)))
+      watched.set(key, place);
+  };
+  let hasLeases = false;
+  // This also rejects an unknown kind.
+  for await (const { place, entry } of objects.chosen()) if (place.kind === 'Namespace') watch(entry.key);
+  await eachRecord(rows, scan, (record, { value }) => {
+    const key = latin1(value, record.keyStart, record.keyEnd);
+    hasLeases ||= record.version > 1 && key.includes('/leases/');
+    if (record.isTombstone || key.includes('/namespaces/')) watch(key);
+  });
+
+  const clock: DatedRevision[] = [];
+  const found: Found[] = [];
+  const lives = new Map<string, { request?: Found | undefined; isGenerated: boolean }>();
+  const ended = new Map<string, Found[]>();
+  await eachRecord(rows, scan, (record, { value }) => {
+    const key = latin1(value, record.keyStart, record.keyEnd);
+    const place = watched.get(key);
+    if (!place && (record.isTombstone || (hasLeases && !key.includes('/leases/')))) return;
+    const object = record.isTombstone
+      ? undefined
+      : decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object;
+    const requestedMs = Date.parse(deletionTimeOf(object) ?? '') || undefined;
+    const timeMs = Math.max(newestTimeOf(object), requestedMs ?? 0);
+    if (timeMs > (clock.at(-1)?.timeMs ?? 0)) clock.push({ revision: record.main, timeMs });
+    if (!place) return;
+    const life = lives.get(key) ?? { isGenerated: false };
+    if (object) life.isGenerated = reasonToLeaveOut(object, place) !== undefined;
+    if (!life.request && (record.isTombstone || requestedMs !== undefined)) {
+      const time = { timeMs: requestedMs ?? clock.at(-1)?.timeMs, isTimeExact: requestedMs !== undefined };
+      life.request = {
+        ...describePlace(place),
+        ...time,
+        revision: record.main,
+        endRevision: Infinity,
+        existsAgain: false,
+        isGenerated: life.isGenerated,
+      };
+      found.push(life.request);
+    }
+    if (!record.isTombstone) {
+      for (const earlier of ended.get(key) ?? []) earlier.existsAgain = true;
+      lives.set(key, life);
+      return;
+    }
+    life.request!.endRevision = record.main;
+    ended.set(key, [...(ended.get(key) ?? []), life.request!]);
+    for (const one of ended.get(key)!) one.existsAgain = false;
+    lives.delete(key);
+  });
+  for (const one of found) one.timeMs ??= clock[0]?.timeMs;
+  return { found, clock };
+}
+
+function describePlace({
+  namespace,
+  kind,
+  resource,
+  group,
+  name,
+}: RegistryKey): Pick<DeletedObject, 'namespace' | 'kind' | 'resource' | 'name'> {
+  return { namespace, kind: kind ?? resource, resource: group ? `${resource}.${group}` : resource, name };
+}
+
+type Group = Pick<Incident, 'namespace' | 'isWholeNamespace' | 'objects'>;
+
+function groupIncidents(found: readonly Found[]): Group[] {
+  const groups: Group[] = [];
+  const open = new Map<string | undefined, { group: Group; endRevision: number }>();
+  for (const { endRevision, ...object } of found) {
+    const isWholeNamespace = object.kind === 'Namespace';
+    const namespace = isWholeNamespace ? object.name : object.namespace;
+    const last = open.get(namespace);
+    const gapMs = (object.timeMs ?? 0) - (last?.group.objects.at(-1)!.timeMs ?? 0);
+    const continues = last?.group.isWholeNamespace
+      ? object.revision <= last.endRevision
+      : gapMs <= INCIDENT_GAP_MS;
+    if (last && continues && !isWholeNamespace) last.group.objects.push(object);
+    else {
+      const group = { namespace, isWholeNamespace, objects: [object] };
+      groups.push(group);
+      open.set(namespace, { group, endRevision });
+    }
+  }
+  return groups;
+}
+
+/** Only the command for a namespace that is gone, or going, takes all of it. Any other leaves the live objects alone. */
+function extractCommand(
+  { namespace, isWholeNamespace, objects, revision }: Incident,
+  path: string,
+  { registryPrefix, encryptionConfig, walDir }: DeletedOptions,
+): string {
+  const kinds = new Set(objects.filter(({ isGenerated }) => !isGenerated).map(({ resource }) => resource));
+  const flags = {
+    'registry-prefix': registryPrefix,
+    'encryption-config': encryptionConfig,
+    'wal-dir': walDir,
+  };
+  return [
+    `etcdkit k8s extract ${pathArgument(path)}`,
+    isWholeNamespace ? [] : argument([...kinds].join(',')),
+    namespace === undefined ? [] : `-n ${argument(namespace)}`,
+    `--rev ${revision}`,
+    isWholeNamespace && !objects[0]!.existsAgain ? [] : '--deleted',
+    Object.entries(flags).flatMap(([name, value]) =>
+      value === undefined ? [] : `--${name} ${argument(value)}`,
+    ),
+    `--apply-ready -o ${pathArgument(`${namespace ?? 'cluster'}-${revision}`)}`,
+  ]
+    .flat()
+    .join(' ');
+}

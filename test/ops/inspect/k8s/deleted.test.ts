@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { plainContext } from '../../../../src/input/context.ts';
+import { findIncidents, type Incident } from '../../../../src/ops/inspect/k8s/deleted.ts';
+import { buildDatabase, deletion, type Pair, put, sealed, text } from '../../../store/database-builder.ts';
+import { runPrinted } from '../../../support/printed-command.ts';
+import { scratch } from '../../../support/scratch.ts';
+
+const timeAt = (minute: number): string => `2026-03-02T09:${String(minute).padStart(2, '0')}:00Z`;
+
+function objectAt(main: number, key: string, kind: string, metadata: object): Pair {
+  const object = { apiVersion: 'v1', kind, metadata: { name: key.split('/').at(-1), ...metadata } };
+  return put(main, `/registry/${key}`, { value: text(JSON.stringify(object)) });
+}
+
+const mapAt = (main: number, name: string, minute: number): Pair =>
+  objectAt(main, `configmaps/shop/${name}`, 'ConfigMap', {
+    namespace: 'shop',
+    creationTimestamp: timeAt(minute),
+  });
+const mapDeletedAt = (main: number, name: string): Pair =>
+  deletion(main, `/registry/configmaps/shop/${name}`);
+
+async function incidentsOf(t: TestContext, records: Pair[], sinceMs?: number): Promise<Incident[]> {
+  const path = join(scratch(t), 'backup.db');
+  writeFileSync(path, sealed(buildDatabase({ records })));
+  return (
+    await findIncidents(path, { sinceMs, report: ({ message }) => assert.fail(message) }, plainContext())
+  ).incidents;
+}
+
+const namesOf = (incidents: Incident[]): string[][] =>
+  incidents.map(({ objects }) => objects.map(({ name }) => name));
+
+test('prints a command that writes neither a surviving object nor one that exists again', async (t) => {
+  const records = [
+    mapAt(2, 'kept', 0),
+    mapAt(3, 'gone', 0),
+    mapAt(4, 'again', 0),
+    mapDeletedAt(5, 'gone'),
+    mapDeletedAt(6, 'again'),
+    mapAt(7, 'again', 1),
+  ];
+  const incidents = await incidentsOf(t, records);
+  assert.deepEqual(namesOf(incidents), [['gone', 'again']]);
+  const cwd = scratch(t);
+  runPrinted(incidents[0]!.command!, cwd);
+  assert.match(readdirSync(join(cwd, 'shop-4')).join(), /^[^,]*gone[^,]*$/);
+});
+
+test('separates deletions that are minutes apart, and keeps one that may be after --since', async (t) => {
+  const records = [
+    mapAt(2, 'a', 0),
+    mapDeletedAt(3, 'a'),
+    mapAt(4, 'b', 10),
+    mapDeletedAt(5, 'b'),
+    mapAt(6, 'c', 30),
+  ];
+  assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(5)))), [['a'], ['b']]);
+  assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(20)))), [['b']]);
+});
+
+test('takes all of a namespace that is still terminating', async (t) => {
+  const namespace = objectAt(4, 'namespaces/shop', 'Namespace', { deletionTimestamp: timeAt(5) });
+  const [incident] = await incidentsOf(t, [
+    mapAt(2, 'a', 0),
+    mapAt(3, 'b', 0),
+    namespace,
+    mapDeletedAt(5, 'a'),
+  ]);
+  assert.deepEqual(namesOf([incident!]), [['shop', 'a']]);
+  assert.match(incident!.command!, / -n shop --rev 3 --apply-ready /);
+});
