@@ -140,6 +140,15 @@ test('fits a narrow window', async (t) => {
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 480);
 });
 
+test('keeps its labels readable at 500 px', async (t) => {
+  const page = await open(t);
+  await page.setViewportSize({ width: 500, height: 800 });
+  const heights = await page.evaluate<number[]>(
+    `[...document.querySelectorAll('svg text')].map((text) => text.getBoundingClientRect().height).filter(Boolean)`,
+  );
+  assert.ok(heights.length > 10 && Math.min(...heights) >= 11, heights.join());
+});
+
 test('prints every view and table in the light scheme', async (t) => {
   const page = await open(t);
   await page.emulateMedia({ media: 'print', colorScheme: 'dark' });

@@ -51,7 +51,7 @@ export interface DuOptions {
   report: FindingSink;
 }
 
-/** Callbacks that collect further figures during the same walk. They replace the forecast, to save its time. */
+/** Callbacks that collect further figures during the same walk. */
 export interface SpaceObserver {
   /** Runs a walk that `du` follows instead of reading the file itself, as long as the pages are intact. */
   lead: LeadingWalk;
@@ -131,7 +131,7 @@ async function measureState(
   const { database, revision, compactRevision } = state;
   const { forecastAt, written } = revisionsOf(options, state);
   const pageSize = database.bolt.live.pageSize;
-  const forecast = observer ? undefined : new SizeForecast({ pageSize, compactRevision: forecastAt });
+  let forecast!: SizeForecast;
   let isDamaged = false;
   const report = (finding: Finding): void => {
     isDamaged = true;
@@ -139,11 +139,8 @@ async function measureState(
   };
   const start = (bolt?: BoltFile): PageMeasure => {
     observer?.begin(state);
-    return new PageMeasure(
-      database,
-      { report, observe: forecast?.observe, onRecord: observer?.record },
-      bolt,
-    );
+    forecast = new SizeForecast({ pageSize, compactRevision: forecastAt });
+    return new PageMeasure(database, { report, observe: forecast.observe, onRecord: observer?.record }, bolt);
   };
   const followed = observer && (await followWalk(observer.lead, start, context.disk));
   const pages = followed?.pages ?? start();
@@ -159,14 +156,14 @@ async function measureState(
   const directory = followed?.directory ?? (await pages.records({ disk: context.disk, pacer }));
   const all = await count(directory, options, pacer, (entry) => {
     observer?.key(entry);
-    if (isNewest) forecast?.keep(entry);
+    if (isNewest) forecast.keep(entry);
   });
   const bytes = followed ? pages.account() : await pages.finish(pacer);
   if (followed) {
     const { contentSize } = database;
     observer.pages(new PageSurvey(pages.bolt, { isWhole: true, contentSize, damaged: new Set() }));
   }
-  if (forecast && !isNewest && !isDamaged) {
+  if (!isNewest && !isDamaged) {
     const older = new AtRevision(state.rows, forecastAt);
     const keys = await read(() => older.scan('key'));
     await eachKey(keys.entries({ isSorted: false }), pacer, (entry) => forecast.keep(entry)).finally(() =>
@@ -189,7 +186,7 @@ async function measureState(
     written,
     parts: partsOf(bytes, all.total, pages.isIncomplete),
     sizeBytes: database.source.size,
-    forecast: isDamaged ? undefined : forecast?.finish(),
+    forecast: isDamaged ? undefined : forecast.finish(),
   };
 }
 

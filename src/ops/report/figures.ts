@@ -1,4 +1,6 @@
 /** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
+import { openFile } from '../../bytes/disk/source.ts';
+import { startSha256 } from '../../bytes/hash/sha256.ts';
 import type { WalkFollower } from '../../check/database.ts';
 import { assertAccessible } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
@@ -44,6 +46,8 @@ export interface Figures {
   verified: VerifyReport;
   space: SectionFigures<SpaceFigures>;
   pages: SectionFigures<PageMap>;
+  /** The SHA-256 in hex, and the file that it is of. Absent if that file is unreadable, is a LevelDB, or has changed. */
+  digest?: { sha256: string; subject: 'file' | 'database' } | undefined;
   other?: { verified: VerifyReport; diff: SectionFigures<DiffFigures> };
 }
 
@@ -82,6 +86,7 @@ async function inspect(path: string, options: Inspection, context: Context): Pro
 }
 
 async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
+  const hashing = attempt(digestOf(input));
   let verifying: Promise<VerifyReport> | undefined;
   const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
     (verifying ??= input.withDisplayPaths(verifyOpened(input, { follower })));
@@ -99,7 +104,27 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
     tally.survey ??
     (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
   const pages = typeof survey === 'string' ? survey : mapOf(survey);
-  return { verified: await input.withDisplayPaths(withRecoveryPlan(verified, input, walDir)), space, pages };
+  const hashed = await hashing;
+  const isStable = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' && !input.level;
+  const digest = isStable ? hashed : undefined;
+  return {
+    verified: await input.withDisplayPaths(withRecoveryPlan(verified, input, walDir)),
+    space,
+    pages,
+    digest,
+  };
+}
+
+/** Hashes the local file that was given, or else the database of the input. */
+async function digestOf(input: OpenedInput): Promise<NonNullable<Figures['digest']>> {
+  const given = input.archivePath ?? (!input.isUnpacked && input.isFile ? input.path : undefined);
+  const path = given ?? input.database;
+  using source = openFile(path);
+  using hashing = startSha256({ path, length: source.size });
+  return {
+    sha256: Buffer.from(await hashing.result).toString('hex'),
+    subject: given === undefined ? 'database' : 'file',
+  };
 }
 
 interface Comparison extends Inspection {

@@ -2,12 +2,16 @@
 import { createHash } from 'node:crypto';
 import { plural, withCommas } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
+import { formatTime } from '../../bytes/text/time.ts';
 import { adviceParts } from '../../check/advice.ts';
-import { worstOutcome } from '../../check/outcome.ts';
+import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Facts, VerifyReport } from '../../check/report.ts';
+import { describeVerifyVerdict, limitsOf } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { isDirectoryKind } from '../../member/paths.ts';
 import { CHANGES, type ChangeCounts, sumOf } from '../inspect/diff/group-counts.ts';
+import { VERSION } from '../version.ts';
+import { explainSpace } from './explanation.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, Markup, markup, sizeData } from './markup.ts';
 import { pagesSection } from './pages-section.ts';
@@ -28,7 +32,11 @@ const FACTS = {
   consistentIndex: 'consistent index',
 } satisfies Partial<Record<keyof Facts, string>>;
 
-export function renderPage({ verified, space, pages, other }: Figures, redaction: Redaction): string {
+export function renderPage(
+  { verified, space, pages, other, digest }: Figures,
+  redaction: Redaction,
+  nowMs: number,
+): string {
   const hash = createHash('sha256').update(STYLESHEET).digest('base64');
   const policy = `default-src 'none'; style-src 'sha256-${hash}'; base-uri 'none'; form-action 'none'`;
   const sections: Array<[id: string, title: string, content: Content]> = [
@@ -39,13 +47,20 @@ export function renderPage({ verified, space, pages, other }: Figures, redaction
   ];
   if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
   if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
+  const isFull = verified.facts.alarms?.includes('NOSPACE') ?? false;
+  const damage = verified.findings.find(countsAsDamage);
+  const explanation = damage
+    ? markup`The first finding: ${redaction.finding(damage).message}.`
+    : typeof space === 'object' && explainSpace(space, { isFull }, redaction);
+  const date = formatTime(Math.floor(nowMs / 1000) * 1000);
   const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
     <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
     <meta name="viewport" content="width=device-width, initial-scale=1">
-    <title>${verified.verdict}: ${verified.path}</title><style>${new Markup(STYLESHEET)}</style></head><body>
-    <header><h1><small>etcdkit report</small> ${verified.path}</h1>
-    <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav></header>
-    <main>${verdict(verified)}${facts(verified)}
+    <title>${describeVerifyVerdict(verified)}: ${verified.path}</title><style>${new Markup(STYLESHEET)}</style></head><body>
+    <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
+    <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
+    ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
+    <main>${verdict(verified, explanation)}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
@@ -59,8 +74,10 @@ function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: 
   return markup`<p class="note">Not available: ${describeCode(figures)} (${figures}).</p>`;
 }
 
-function verdict(report: VerifyReport): Markup {
-  const { verdict, damageCount, layers, starts } = report;
+function verdict(report: VerifyReport, explanation?: Content): Markup {
+  const { damageCount, layers, starts } = report;
+  const [word, ...limit] = describeVerifyVerdict(report).split(', ');
+  const tone = limitsOf(report).length > 0 ? 'failed' : worstOutcome([report]);
   const next = adviceParts(report.next, { hidesLosses: true }).map((part) =>
     typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
   );
@@ -74,9 +91,9 @@ function verdict(report: VerifyReport): Markup {
   const versions = starts.map(
     ({ version, obstacle }) => `etcd ${version} ${obstacle === undefined ? 'can' : 'cannot'} start`,
   );
-  return markup`<div class="verdict ${worstOutcome([report])}">
-    <p><strong>${verdict}</strong>${damageCount > 0 && markup` <span>${plural(damageCount, 'finding')}</span>`}</p>
-    <div><p>Next: ${next}</p><p class="note">${[...checked, ...versions].join(' · ')}</p></div></div>`;
+  return markup`<div class="verdict ${tone}">
+    <p><strong>${word}</strong> <span>${[...limit, ...(damageCount > 0 ? [plural(damageCount, 'finding')] : [])].join(', ')}</span></p>
+    <div>${explanation && markup`<p id="explanation">${explanation}</p>`}<p>Next: ${next}</p><p class="note">${[...checked, ...versions].join(' · ')}</p></div></div>`;
 }
 
 function facts({ kind, facts, totalBytes }: VerifyReport): Content {
@@ -106,7 +123,7 @@ function findings({ path, findings, layers }: VerifyReport, redaction: Redaction
   const more = items.splice(FINDINGS_EXPANDED);
   return markup`${list(items)}${more.length > 0 && collapsed(plural(more.length, 'more finding'), list(more))}
     <p class="note">${count > FINDINGS_SHOWN && `${withCommas(count - FINDINGS_SHOWN)} more are not listed. `}
-    For the full messages, run <code>etcdkit snapshot verify ${pathArgument(path)}</code></p>`;
+    For the full messages, run <code>etcdkit verify ${pathArgument(path)}</code></p>`;
 }
 
 function differences(

@@ -31,7 +31,7 @@ export async function writeHtmlReport(
   const paths = [path, other, walDir].filter((input) => input !== undefined);
   const file = new OutputFile(output, { inputs: paths }, context);
   const figures = await gatherFigures(path, options, context);
-  const text = renderPage(figures, new Redaction({ hidesKeys }));
+  const text = renderPage(figures, new Redaction({ hidesKeys }), Date.now());
   await file.writeText(text);
   const inputs = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
   return { output, sizeBytes: Buffer.byteLength(text), inputs };

@@ -1,7 +1,7 @@
 /** The sections of a report on space, writes and busiest keys. */
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
 import { bytesOf, type SpaceSums } from '../inspect/space/rows.ts';
+import { forecastText } from './explanation.ts';
 import type { SpaceFigures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
 import type { NameType, Redaction } from './redaction.ts';
@@ -19,7 +19,7 @@ function sumCells(sums: SpaceSums): Content[] {
 }
 
 export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup {
-  const { path, objects, levelBytes, parts, sizeBytes } = space;
+  const { objects, levelBytes, parts, sizeBytes } = space;
   const views: Array<[NameType, Groups]> = [['prefix', space]];
   if (objects) views.unshift(['kind', objects.kinds], ['namespace', objects.namespaces]);
   const tabs = views.map(
@@ -28,7 +28,7 @@ export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup 
   );
   const note =
     levelBytes === undefined
-      ? markup`For the size after a defragmentation, run <code>etcdkit du ${pathArgument(path)}</code>`
+      ? forecastText(space)
       : markup`That is the size of an equivalent bbolt file. The LevelDB has ${sizeData(levelBytes)}.`;
   const partRows = parts.map(({ what, bytes }) => [what, sizeData(bytes)]);
   return markup`<p class="note">The database file has ${sizeData(sizeBytes)}. ${note}</p>
@@ -98,7 +98,6 @@ export function busiestSection({ busiest }: SpaceFigures, redaction: Redaction):
     ${htmlTable('busiest-keys', ['key', 'revisions', 'size', 'live'], rows)}`;
 }
 
-const CHART_WIDTH = 520;
 const BYTES_BASE = 112;
 const DELETES_BASE = 172;
 
@@ -107,7 +106,7 @@ const rangeOf = ({ from, to }: WriteBin): string => (from === to ? String(from) 
 export function writesSection({ writes }: SpaceFigures): Markup {
   const [first, last] = [writes[0], writes.at(-1)];
   if (!first || !last) return markup`<p class="note">No writes after the last compaction were found.</p>`;
-  const step = CHART_WIDTH / writes.length;
+  const step = 100 / writes.length;
   const series = (type: string, base: number, height: number, of: (bin: WriteBin) => number): Markup => {
     const most = Math.max(...writes.map(of));
     const show = type === 'leaf' ? humanizeBytes : (count: number) => plural(count, 'deletion');
@@ -115,12 +114,12 @@ export function writesSection({ writes }: SpaceFigures): Markup {
       const size = Math.max(1, (height * of(bin)) / most);
       return (
         of(bin) > 0 &&
-        markup`<rect class="${type}" x="${i * step}" y="${base - size}" width="${step - 1.5}" height="${size}"><title>revision ${rangeOf(bin)}: ${show(of(bin))}</title></rect>`
+        markup`<rect class="${type}" x="${i * step}%" y="${base - size}" width="${step * 0.85}%" height="${size}"><title>revision ${rangeOf(bin)}: ${show(of(bin))}</title></rect>`
       );
     });
     return markup`<text y="${base - height - 6}">${type === 'leaf' ? 'Bytes written' : 'Deleted keys'}</text>
-      <text x="${CHART_WIDTH}" y="${base - height - 6}" text-anchor="end">highest bar: ${show(most)}</text>
-      ${bars}<path class="axis" d="M0 ${base}h${CHART_WIDTH}"/>`;
+      <text x="100%" y="${base - height - 6}" text-anchor="end">highest bar: ${show(most)}</text>
+      ${bars}<line class="axis" x2="100%" y1="${base}" y2="${base}"/>`;
   };
   const rows = writes.map((bin) => [
     rangeOf(bin),
@@ -129,10 +128,10 @@ export function writesSection({ writes }: SpaceFigures): Markup {
     sizeData(bin.bytes),
   ]);
   return markup`<p class="note">Since the last compaction, ${plural(first.to - first.from + 1, 'revision')} in each bar.</p>
-    <svg class="chart" viewBox="0 0 ${CHART_WIDTH} ${DELETES_BASE + 20}" role="img" aria-label="Writes by revision">
+    <svg class="chart" height="${DELETES_BASE + 20}" role="img" aria-label="Writes by revision">
     ${series('leaf', BYTES_BASE, 92, (bin) => bin.bytes)}
     ${series('branch', DELETES_BASE, 34, (bin) => bin.deleteCount)}
     <text y="${DELETES_BASE + 16}">revision ${first.from}</text>
-    <text x="${CHART_WIDTH}" y="${DELETES_BASE + 16}" text-anchor="end">${last.to}</text></svg>
+    <text x="100%" y="${DELETES_BASE + 16}" text-anchor="end">${last.to}</text></svg>
     ${collapsed('Table of the writes', htmlTable('write-bins', ['revisions', 'puts', 'deletions', 'size'], rows))}`;
 }

@@ -57,6 +57,9 @@ footer { margin-top: 12px }
 .failed { --tone: var(--failed) }
 .verdict { display: flex; flex-wrap: wrap; gap: 8px 28px; align-items: center; padding-left: 16px;
   border-left: 6px solid var(--tone) }
+#digest { flex-basis: 100% }
+#explanation { margin-bottom: 6px; font-weight: 600 }
+.verdict > p { max-width: 220px }
 .verdict > div { flex: 1 1 320px }
 .verdict strong { display: block; color: var(--tone); font-size: 24px; line-height: 1.2 }
 .command { display: block; margin: 5px 0; padding: 6px 10px; background: var(--page); border-radius: 5px;
@@ -89,7 +92,10 @@ section > .views { position: relative; margin-top: 14px }
 text { fill: var(--text); font-size: 12px }
 .chart text { fill: var(--note) }
 .group rect { fill: hsl(var(--hue) var(--saturation) var(--group)) }
-.group text:first-of-type { font-weight: 600; font-size: 11px }
+.group .name { font-weight: 600; font-size: 11px }
+.medium, .wide { display: none }
+@media (min-width: 800px) { .narrow { display: none } .medium { display: inline } }
+@media (min-width: 1170px) { .medium { display: none } .wide { display: inline } }
 .part rect { fill: hsl(var(--hue) var(--saturation) var(--part)) }
 .rest rect { fill: var(--line) }
 .axis { stroke: var(--mixed) }

@@ -1,4 +1,4 @@
-/** Draws a treemap of one or two levels as SVG. */
+/** Draws a treemap of one or two levels as SVG. The tiles stretch with the page, but the labels keep their size. */
 import { hierarchy, type HierarchyRectangularNode, treemap, treemapSquarify } from 'd3-hierarchy';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { type Markup, markup } from './markup.ts';
@@ -21,6 +21,8 @@ const INSET = 6;
 /** Estimated width of a character. A label that is wider than estimated is clipped. */
 const CHARACTER_WIDTH = 7.5;
 const HUES = 8;
+/** The least width of the map in pixels, for each class of labels. The stylesheet shows one class at a time. */
+const LABEL_WIDTHS = { narrow: 400, medium: 700, wide: WIDTH };
 
 export function drawTreemap(title: string, tiles: readonly Tile[]): Markup {
   const root = hierarchy<Tile>({ label: title, bytes: 0, children: tiles });
@@ -34,7 +36,7 @@ export function drawTreemap(title: string, tiles: readonly Tile[]): Markup {
   const groups = (layout(root).children ?? []).map(
     (node, i) => markup`<g class="${node.data.isRest ? 'rest' : `hue${i % HUES}`}">${drawGroup(node)}</g>`,
   );
-  return markup`<svg class="treemap" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title}">${groups}</svg>`;
+  return markup`<svg class="treemap" height="${HEIGHT}" role="img" aria-label="${title}">${groups}</svg>`;
 }
 
 /** Returns whether a tile has subdivisions, and room for them below its heading. */
@@ -45,31 +47,34 @@ function isSubdivided({ children, x0, x1, y0, y1 }: Placed): boolean {
 function drawGroup(node: Placed): Markup[] {
   const { label, bytes } = node.data;
   const size = humanizeBytes(bytes);
-  if (!isSubdivided(node)) return [drawTile(node, 'group', [label, size])];
+  if (!isSubdivided(node)) return [drawTile(node, 'group', () => [label, size])];
   const heading = `${label} · ${size}`;
   return [
-    drawTile(node, 'group', [heading.length <= roomIn(node) ? heading : label]),
+    drawTile(node, 'group', (room) => [heading.length <= room ? heading : label]),
     ...node.children!.map((part) =>
-      drawTile(part, 'part', [part.data.label, humanizeBytes(part.data.bytes)]),
+      drawTile(part, 'part', () => [part.data.label, humanizeBytes(part.data.bytes)]),
     ),
   ];
 }
 
-const roomIn = ({ x0, x1 }: Placed): number => Math.floor((x1 - x0 - INSET) / CHARACTER_WIDTH);
-
-function drawTile(node: Placed, type: 'group' | 'part', lines: readonly string[]): Markup {
+/** `linesFor` returns the lines of the label, given the number of characters that fit. */
+function drawTile(node: Placed, type: 'group' | 'part', linesFor: (room: number) => string[]): Markup {
   const { x0, x1, y0, y1, data, parent } = node;
-  const room = roomIn(node);
-  const texts = lines
-    .slice(
-      0,
-      room < Math.min(data.label.length, type === 'part' ? 9 : 6) ? 0 : Math.floor((y1 - y0 - 2) / LINE),
-    )
-    .filter((line, i) => i === 0 || line.length <= room)
-    .map((line) => (line.length > room ? `${line.slice(0, room - 1)}…` : line))
-    .map((line, i) => markup`<text x="${INSET}" y="${(i + 1) * LINE - 3}">${line}</text>`);
+  const texts = Object.entries(LABEL_WIDTHS).flatMap(([name, width]) => {
+    const room = Math.floor((((x1 - x0) * width) / WIDTH - INSET) / CHARACTER_WIDTH);
+    const isTooNarrow = room < Math.min(data.label.length, type === 'part' ? 9 : 6);
+    return linesFor(room)
+      .slice(0, isTooNarrow ? 0 : Math.floor((y1 - y0 - 2) / LINE))
+      .filter((line, i) => i === 0 || line.length <= room)
+      .map((line) => (line.length > room ? `${line.slice(0, room - 1)}…` : line))
+      .map(
+        (line, i) =>
+          markup`<text class="${name}${i === 0 && ' name'}" x="${INSET}" y="${(i + 1) * LINE - 3}">${line}</text>`,
+      );
+  });
   const name = type === 'part' ? `${parent!.data.label}, ${data.label}` : data.label;
-  return markup`<svg class="${type}" x="${x0}" y="${y0}" width="${x1 - x0}" height="${y1 - y0}">
+  const percent = (length: number): number => (100 * length) / WIDTH;
+  return markup`<svg class="${type}" x="${percent(x0)}%" y="${y0}" width="${percent(x1 - x0)}%" height="${y1 - y0}">
     <title>${name}: ${humanizeBytes(data.bytes)}</title>
-    <rect width="${x1 - x0}" height="${y1 - y0}"/>${texts}</svg>`;
+    <rect width="100%" height="100%"/>${texts}</svg>`;
 }

@@ -49,6 +49,8 @@ export interface ObjectGroups {
 export interface Usage {
   /** Undefined if no key is of a built-in Kubernetes kind, or if there are too many groups for exact sums. */
   objects: ObjectGroups | undefined;
+  /** The key whose records take the most bytes. */
+  largest: SpaceRow | undefined;
   /** The keys with the most stored records. */
   busiest: SpaceRow[];
   /** The writes since the last compaction. */
@@ -79,6 +81,7 @@ export class UsageTally implements SpaceObserver {
   readonly #folders = new Map<string, PairSums>();
   readonly #busiest: SpaceRow[] = [];
   readonly #bins: WriteBin[] = [];
+  #largest: SpaceRow | undefined;
   #first = 0;
   #binWidth = 1;
   #isKubernetes = false;
@@ -112,6 +115,8 @@ export class UsageTally implements SpaceObserver {
   readonly key = (entry: KeyEntry): void => {
     const sums = sumsOf(entry);
     addSums(this.#pairOf(entry.key).sums, sums);
+    if (!this.#largest || bytesOf(sums) > bytesOf(this.#largest))
+      this.#largest = { name: entry.key, ...sums };
     const busiest = this.#busiest;
     if (sums.recordCount <= (busiest[KEYS_SHOWN - 1]?.recordCount ?? 0)) return;
     busiest.push({ name: entry.key, ...sums });
@@ -124,7 +129,7 @@ export class UsageTally implements SpaceObserver {
 
   finish(): Usage {
     this.#flush();
-    return { objects: this.#objects(), busiest: this.#busiest, writes: this.#bins };
+    return { objects: this.#objects(), largest: this.#largest, busiest: this.#busiest, writes: this.#bins };
   }
 
   #pairOf(key: string): PairSums {

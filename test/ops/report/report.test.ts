@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { ALARM_TYPE, alarmMember } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { type HtmlReportOptions, writeHtmlReport } from '../../../src/ops/report/report.ts';
 import { buildDatabase, deletion, type Pair, put, sealed, text } from '../../store/database-builder.ts';
@@ -330,4 +332,25 @@ test('stays below 300 kB with many long keys, namespaces and findings', async ()
   const html = await htmlOf(backupOf(records), { other: AFTER });
   assert.match(html, /2,950 more are not listed/);
   assert.ok(Buffer.byteLength(html) < 300_000, `${Buffer.byteLength(html)} bytes`);
+});
+
+test('names its date, the version and the SHA-256 of the input', async () => {
+  const html = await htmlOf(AFTER);
+  assert.match(html, /etcdkit \d[\d.]+ report, <time>20\d\d-[\d:T-]+Z</);
+  assert.ok(html.includes(createHash('sha256').update(readFileSync(AFTER)).digest('hex')));
+});
+
+test('puts NOSPACE into the verdict, and the key that fills the database first', async () => {
+  const records = [2, 3, 4, 5].map((main) =>
+    put(main, 'huge', { value: Buffer.alloc(50_000), createRevision: 2, version: main - 1 }),
+  );
+  const alarm = [
+    [alarmMember.encode({ memberId: 1n, alarm: ALARM_TYPE.nospace }), new Uint8Array()] as const,
+  ];
+  const html = await htmlOf(fileOf(sealed(buildDatabase({ records, buckets: { alarm } }))));
+  const [verdict = ''] = /<div class="verdict failed">.*?<\/div>/.exec(html) ?? [];
+  assert.match(
+    verdict,
+    /read-only after a restore \(NOSPACE\).*One key takes \d\d %.*huge.*after a compaction/,
+  );
 });

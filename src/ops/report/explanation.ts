@@ -1,0 +1,41 @@
+/** Chooses the one fact about space that explains the state of a database, for the top of a report. */
+import { plural } from '../../bytes/text/humanize.ts';
+import { bytesOf } from '../inspect/space/rows.ts';
+import type { SpaceFigures } from './figures.ts';
+import { type Content, type Markup, markup, sizeData } from './markup.ts';
+import type { Redaction } from './redaction.ts';
+
+/** Share of the file from which one key is remarkable in any database, and from which it explains a full one. */
+const KEY_SHARE_MIN = { remarkable: 0.5, full: 0.25 };
+
+/** Returns nothing for a database that is not full, unless one key takes most of it. */
+export function explainSpace(
+  space: SpaceFigures,
+  { isFull }: { isFull: boolean },
+  redaction: Redaction,
+): Content {
+  const { largest, sizeBytes, total, parts, rows } = space;
+  const share = (bytes: number): Markup =>
+    markup`${Math.round((100 * bytes) / sizeBytes)} % of the database, ${sizeData(bytes)}`;
+  const keyShare = largest ? bytesOf(largest) / sizeBytes : 0;
+  if (largest && keyShare >= KEY_SHARE_MIN[isFull ? 'full' : 'remarkable'])
+    return markup`One key takes ${share(bytesOf(largest))} in ${plural(largest.recordCount, 'revision')}: <code>${redaction.name('key', largest.name)}</code>. ${forecastText(space)}`;
+  if (!isFull) return false;
+  const freeBytes = parts.filter(({ use }) => use !== undefined).reduce((sum, { bytes }) => sum + bytes, 0);
+  const uses: Array<[bytes: number, words: string]> = [
+    [total.liveBytes, 'Live keys take'],
+    [total.historyBytes + total.tombstoneBytes, 'Old revisions take'],
+    [freeBytes, 'Free pages take'],
+  ];
+  const [bytes, words] = uses.sort(([a], [b]) => b - a)[0]!;
+  const prefix =
+    rows[0] &&
+    markup` The largest prefix is <code>${redaction.name('prefix', rows[0].name)}</code>, with ${sizeData(bytesOf(rows[0]))}.`;
+  return markup`${words} ${share(bytes)}.${prefix} ${forecastText(space)}`;
+}
+
+/** Returns the sizes after a defragmentation by etcd, with and without a compaction before it. */
+export function forecastText({ forecast, levelBytes }: SpaceFigures): Content {
+  if (!forecast || levelBytes !== undefined) return false;
+  return markup`A defragmentation would leave ${sizeData(forecast.defragmented.etcds)}, or ${sizeData(forecast.compacted.etcds)} after a compaction.`;
+}
