@@ -1,45 +1,107 @@
-/** The library API: the functions that the commands call, with their option and result types. */
+/** The library API. docs/library.md has the conventions and an example for each main operation. */
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
+export type {
+  CallContext,
+  DamageOptions,
+  Duration,
+  InputOptions,
+  MemberOptions,
+  Point,
+  PointOptions,
+  ServerOptions,
+} from './library/options.ts';
+export {
+  checkUpgrade,
+  checkV2Store,
+  compareMembers,
+  diagnoseHost,
+  type DoctorOptions,
+  hashKV,
+  type HashKVOptions,
+  snapshotStatus,
+  type UpgradeOptions,
+  type VerifyOptions,
+  verifySnapshot,
+} from './library/checks.ts';
+export {
+  type BackupOptions,
+  type BundleOptions,
+  createBundle,
+  drill,
+  type DrillOptions,
+  recover,
+  type RecoverOptions,
+  type ReplayOptions,
+  type RestoreOptions,
+  restoreSnapshot,
+  type SaveOptions,
+  saveSnapshot,
+  takeBackup,
+} from './library/backups.ts';
+export {
+  convert,
+  type ConvertOptions,
+  type DefragOptions,
+  defragment,
+  editDatabase,
+  type EditOptions,
+  migrate,
+  type MigrateOptions,
+  restoreKeys,
+  type RestoreKeysOptions,
+} from './library/maintenance.ts';
+export {
+  type DeletionsOptions,
+  type DiffOptions,
+  diffStates,
+  type EventsOptions,
+  extractObjects,
+  type ExtractOptions,
+  getKeys,
+  getObjects,
+  type KeyChange,
+  type KeyEvent,
+  type KeysOptions,
+  type KubeOptions,
+  listDeletions,
+  listEvents,
+  measureSpace,
+  type ObjectOptions,
+  type ReportOptions,
+  type SpaceOptions,
+  type StoredKey,
+  writeHtmlReport,
+} from './library/reading.ts';
+
 export { type Advice, adviceText } from './check/advice.ts';
 export type { Facts, Layer, VerifyReport, Verdict } from './check/report.ts';
-export { plainContext, type Context, type Log } from './input/context.ts';
 export type { Cause, CauseId } from './host/doctor/diagnosis.ts';
-export { diagnoseHost, type DoctorOptions, type DoctorReport } from './ops/doctor.ts';
-export { snapshotStatus, type StatusReport } from './ops/snapshot/status.ts';
-export { verifySnapshot, type VerifySnapshotOptions } from './ops/snapshot/verify.ts';
-export { hashKV, type HashKVOptions, type HashKVReport } from './ops/inspect/hashkv.ts';
-export { compareMembers, type CompareReport } from './ops/inspect/compare.ts';
-export { type DuOptions, measureSpace, type SpaceReport } from './ops/inspect/du.ts';
-export { type HtmlReport, type HtmlReportOptions, writeHtmlReport } from './ops/report/report.ts';
-export { readState, type State, type StateOptions } from './state/state.ts';
-export { type EventOptions, type KeyEvent, listEvents } from './ops/inspect/kv/events.ts';
-export { type DiffOptions, type DiffReport, diffStates } from './ops/inspect/diff/diff.ts';
-export { dumpObjects, type DumpedObject } from './ops/inspect/k8s/dump.ts';
-export { extractObjects, type ExtractOptions, type ExtractReport } from './ops/inspect/k8s/extract.ts';
-export { checkUpgrade, type UpgradeCheckOptions, type UpgradeReport } from './ops/inspect/upgrade/check.ts';
-export {
-  defragment,
-  type DefragOptions,
-  type DefragReport,
-  type DefragTarget,
-} from './ops/maintenance/defrag.ts';
-export { saveSnapshot, type SaveOptions, type SaveReport } from './ops/snapshot/save.ts';
-export { fetchSnapshot, type FetchOptions, type FetchReport } from './ops/snapshot/fetch.ts';
-export { restoreSnapshot, type RestoreOptions, type RestoreReport } from './ops/snapshot/restore.ts';
-export { convert, type ConvertOptions, type ConvertReport } from './ops/maintenance/convert.ts';
-export { migrate, type MigrateOptions, type MigrateReport } from './ops/maintenance/migrate.ts';
-export { checkV2Store, type V2StoreOptions, type V2StoreReport } from './ops/maintenance/v2store.ts';
-export { createBundle, type CreateOptions, type CreateReport } from './ops/bundle/create.ts';
-export { takeBackup, type BackupOptions, type BackupReport } from './ops/backup.ts';
-export { drill, type DrillOptions, type DrillReport } from './ops/drill.ts';
-export { recover, type RecoverOptions } from './ops/recover.ts';
+export { type Log, plainContext } from './input/context.ts';
+export type { BackupReport } from './ops/backup.ts';
+export type { CreateReport } from './ops/bundle/create.ts';
+export type { RestoreKeysReport } from './ops/cluster/restore-keys.ts';
+export type { DoctorReport } from './ops/doctor.ts';
+export type { DrillReport } from './ops/drill.ts';
+export type { CompareReport } from './ops/inspect/compare.ts';
+export type { SpaceReport } from './ops/inspect/du.ts';
+export type { HashKVReport } from './ops/inspect/hashkv.ts';
+export type { DeletedObject, Incident } from './ops/inspect/k8s/deleted.ts';
+export type { ExtractReport } from './ops/inspect/k8s/extract.ts';
+export type { UpgradeReport } from './ops/inspect/upgrade/check.ts';
+export type { ConvertReport } from './ops/maintenance/convert.ts';
+export type { DefragReport } from './ops/maintenance/defrag.ts';
+export type { EditReport } from './ops/maintenance/edit.ts';
+export type { MigrateReport } from './ops/maintenance/migrate.ts';
+export type { V2StoreReport } from './ops/maintenance/v2store.ts';
 export type { RecoverReport } from './ops/recover-summary.ts';
+export type { HtmlReport } from './ops/report/report.ts';
+export type { FetchReport } from './ops/snapshot/fetch.ts';
+export type { RestoreReport } from './ops/snapshot/restore.ts';
+export type { SaveReport } from './ops/snapshot/save.ts';
+export type { StatusReport } from './ops/snapshot/status.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';
-export { verifyAgainstCluster } from './ops/cluster/cluster-match.ts';
-export { restoreKeys, type RestoreKeysOptions, type RestoreKeysReport } from './ops/cluster/restore-keys.ts';
-export { editDatabase, type OfflineEditOptions, type EditReport } from './ops/maintenance/edit.ts';
-export type { Until } from './state/until.ts';
+
 export { Client, type ClientOptions } from './client/client.ts';
 export type { RequestOptions } from './client/attempts.ts';
 export { type Watch, WatchCanceledError, type ClientWatchOptions } from './client/watch.ts';

@@ -32,12 +32,11 @@ test('exports the functions that the commands call, and their errors', () => {
 });
 
 test('the functions work without the CLI', async () => {
-  const context = library.plainContext();
   const path = fixture('snap/snap-3.6.db');
-  assert.equal((await library.snapshotStatus(path, context)).hash, 1623058499);
-  assert.equal((await library.verifySnapshot(path, {}, context)).verdict, 'GOOD');
-  assert.equal((await library.hashKV(path, { revision: 13 }, context)).hash, 2104891059);
-  const refusal = library.hashKV(path, { revision: 1 }, context);
+  assert.equal((await library.snapshotStatus(path)).hash, 1623058499);
+  assert.equal((await library.verifySnapshot(path)).verdict, 'GOOD');
+  assert.equal((await library.hashKV(path, { rev: 13 })).hash, 2104891059);
+  const refusal = library.hashKV(path, { rev: 1 });
   await assert.rejects(
     refusal,
     (error: unknown) => error instanceof library.ToolError && error.code === 'mvcc.compacted',
