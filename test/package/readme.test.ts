@@ -10,8 +10,9 @@ import { freePorts } from '../oracle/server.ts';
 import { openChannel } from '../support/channel.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { endGolden, runGolden } from '../support/golden.ts';
+import { hostTree, podManifest } from '../support/host-trees.ts';
 import { projectRoot } from '../support/project.ts';
-import { README, USAGE_BLOCKS } from '../support/readme.ts';
+import { README, TRANSCRIPT, USAGE_BLOCKS } from '../support/readme.ts';
 import { scratch } from '../support/scratch.ts';
 import { readAll, serveAt, serveInChild } from '../support/served.ts';
 
@@ -103,6 +104,35 @@ for (const lines of USAGE_BLOCKS) {
     return lines.length > 1 ? runClients(t, lines) : runServer(t, first);
   });
 }
+
+test('the transcript is what the commands print on a host with a zeroed page', async (t) => {
+  const args = [
+    '--data-dir=/var/lib/etcd',
+    '--listen-peer-urls=http://127.0.0.1:0',
+    '--listen-client-urls=http://127.0.0.1:0',
+    '--advertise-client-urls=http://127.0.0.1:42379',
+    '--initial-advertise-peer-urls=http://127.0.0.1:42380',
+  ];
+  const root = hostTree(t, { '/etc/kubernetes/manifests/etcd.yaml': podManifest({ args }) });
+  const steps = TRANSCRIPT.split(/^\$ /m)
+    .slice(1)
+    .map((step) => step.split('\n'));
+  const output = await runGolden(
+    [
+      INPUTS['/var/lib/etcd'],
+      `mv var ${root}; export ETCDKIT_ROOT=${root}`,
+      `dd if=/dev/zero of=${root}/var/lib/etcd/member/snap/db bs=4096 seek=40 count=1 conv=notrunc status=none`,
+      ...steps.map(([command]) => command!.replace(' /var', ` ${root}/var`)),
+    ].join('\n'),
+  );
+  const words = (text: string): string => text.replaceAll(root, '').replaceAll(/\s+/g, ' ');
+  let at = 0;
+  for (const line of steps.flatMap((step) => step.slice(1)).filter((one) => one !== '…' && one !== '```')) {
+    at = words(output).indexOf(words(line), at);
+    assert.ok(at >= 0, `${line}\nis not in\n${output}`);
+  }
+  assert.ok(steps.length === 3 && output.endsWith('[exit 0]'), output);
+});
 
 test('has at most 200 lines, and commands in blocks and in the table', () => {
   assert.ok(README.trimEnd().split('\n').length <= 200);

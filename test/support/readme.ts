@@ -6,6 +6,8 @@ import { projectRoot } from './project.ts';
 export const README = readFileSync(join(projectRoot(), 'README.md'), 'utf8');
 
 const BLOCK = /^```.*\n([^]*?)^```$/gm;
+/** Commands with a selection of the lines that they print. */
+export const TRANSCRIPT = /^```console\n([^]*?)^```$/m.exec(README)![0];
 const INSTALL = /^## Install\n[^]*?(?=^## )/m;
 
 /** Returns the commands of each code block, without comments. An inline command counts as a block of its own. */
@@ -25,4 +27,4 @@ function blocksIn(text: string): string[][] {
 /** Commands that need the files of a release. */
 export const INSTALL_BLOCKS = blocksIn(INSTALL.exec(README)![0]);
 /** All other commands. */
-export const USAGE_BLOCKS = blocksIn(README.replace(INSTALL, ''));
+export const USAGE_BLOCKS = blocksIn(README.replace(INSTALL, '').replace(TRANSCRIPT, ''));
