@@ -20,6 +20,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   recovery: STORAGE,
   host: [...STORAGE, 'client'],
   ops: [...STORAGE, 'recovery', 'client', 'host'],
+  library: [...STORAGE, 'recovery', 'client', 'host', 'ops'],
   server: [...STORAGE, 'rpc'],
   cli: [...STORAGE, 'recovery', 'rpc', 'client', 'host', 'ops', 'server'],
 };

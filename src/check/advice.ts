@@ -35,13 +35,14 @@ const PLAIN_STEPS = {
   start: 'a server can start from it',
   'do-not-start': 'do not start a server on it',
   'other-cluster': 'do not use it for the cluster that it was compared with',
-  'replace-member': 'do not start it; etcdkit doctor on its host prints the steps that replace this member',
+  'replace-member':
+    'do not start it; for the steps that replace this member, run on its host: etcdkit doctor',
   'check-directory': 'the WAL is intact; pass the data directory to check whether a server can start',
-  'compare-members': 'etcd found that its members differ; etcdkit compare shows which one is wrong',
+  'compare-members': 'etcd found that its members differ; to find the wrong one: etcdkit compare DIR DIR DIR',
   'not-checked': 'its health is unknown: see the findings above',
   'other-backup': 'use another backup if you have one',
   'other-input': 'use another backup or another member',
-  'save-running': 'etcd is writing to it: take a backup with etcdctl snapshot save',
+  'save-running': 'etcd is writing to it; take a backup, and verify that: etcdkit save backup.db',
   'check-path': 'the path does not exist: check it',
   'check-command': 'nothing was checked: see the output of the command',
 };
@@ -60,7 +61,7 @@ const RECOVER_REASONS = {
 const ALTERNATIVES = {
   none: '',
   defrag: 'only the freelist is damaged, which etcdkit defrag repairs in place; ',
-  'replace-member': 'if the cluster still has a quorum, replace this member; otherwise ',
+  'replace-member': '; otherwise ',
 };
 
 /** Words, or a command to copy. */
@@ -80,8 +81,13 @@ function partsOf({ step, recover }: Advice, hidesLosses: boolean): AdvicePart[] 
   const { reason, path, walDir, output, plan } = recover;
   const backup = reason === 'needs-backup' ? ' BACKUP' : '';
   const command = `${recoverCommand(path, walDir)}${backup} -o ${pathArgument(output)}`;
+  const replace = [
+    'if the other members have a quorum, replace this one; for the steps, run on its host: ',
+    { command: 'etcdkit doctor' },
+  ];
   return [
     ...parts,
+    ...(plan?.alternative === 'replace-member' ? replace : []),
     reason === 'planned' ? planText(plan!, hidesLosses) : RECOVER_REASONS[reason],
     { command },
   ];
@@ -103,8 +109,8 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
   const steps: Record<typeof step.kind, [words: string, command: string]> = {
     restore:
       step.kind === 'restore' && step.hasDigest
-        ? ['can be restored', restore]
-        : ['has no SHA-256, but can be restored', unsealed],
+        ? ['to restore it', restore]
+        : ['it has no SHA-256; to restore it', unsealed],
     defrag: [
       'only the freelist is damaged and no key is affected; repair it',
       `etcdkit defrag ${file} -o NEW`,
@@ -118,10 +124,7 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
       `etcdkit convert ${file} --to bolt -o NEW`,
     ],
     'check-member': ['the WAL beside it can hold later writes; to check both', `etcdkit verify ${file}`],
-    'check-all-layers': [
-      'no damage in the checked layers; to check all of them',
-      `etcdkit snapshot verify ${file}`,
-    ],
+    'check-all-layers': ['no damage in the checked layers; to check all of them', `etcdkit verify ${file}`],
   };
   const [words, command] = steps[step.kind];
   return [`${words}: `, { command }];
@@ -140,12 +143,12 @@ function planText(
   return `${ALTERNATIVES[alternative]}${promise}: `;
 }
 
-/** Returns a copy of the error with a hint that suggests running `snapshot verify` on `path`. */
+/** Returns a copy of the error with a hint that suggests running `verify` on `path`. */
 export function withVerify(error: CorruptError, path: string, cause: unknown, walDir?: string): CorruptError {
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     ...(error.upstream ? { upstream: error.upstream } : {}),
-    hint: `etcdkit snapshot verify ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`,
+    hint: `etcdkit verify ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`,
     ...(cause === error ? {} : { cause }),
   });
 }

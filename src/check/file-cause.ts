@@ -155,7 +155,7 @@ function assertComplete(path: string): void {
     `${path} is truncated: ${size - source.size} of the database's ${size} bytes are missing`,
     {
       where: { file: path, offset: source.size },
-      hint: `fetch the file again, or check whether keys are lost: etcdkit snapshot verify ${pathArgument(path)}`,
+      hint: `fetch the file again, or check whether keys are lost: etcdkit verify ${pathArgument(path)}`,
     },
   );
 }
@@ -174,7 +174,7 @@ export async function withFileCause(error: unknown, file: SuspectFile, pacer: Pa
     if (!(found instanceof CorruptError) || found.code === error.code) return error;
     // A file with a digest is a damaged backup, even if its meta pages are destroyed.
     if (error.code === 'backup.digest' && found.code === 'bolt.meta.none') return error;
-    const { code, message, where = {}, hint = `etcdkit snapshot verify ${pathArgument(path)}` } = found;
+    const { code, message, where = {}, hint = `etcdkit verify ${pathArgument(path)}` } = found;
     return new CorruptError(code, message, {
       where,
       hint,

@@ -70,6 +70,8 @@ export interface Facts {
   /** Ids in the WAL's metadata, in hex. */
   memberId?: string;
   clusterId?: string;
+  /** Name of that member in the database. */
+  memberName?: string;
   logEntries?: number;
   logFirstIndex?: number;
   logLastIndex?: number;

@@ -8,6 +8,7 @@ import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { containerOfName } from '../format/archive/container.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
+import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { LevelCheck } from '../input/level.ts';
@@ -150,6 +151,7 @@ class Pass {
   #isTreeIntact = false;
   #start: StartOutcome = { starts: [] };
   #origin: Origin | undefined;
+  #members: SchemaState['members'] = [];
 
   constructor({ path, input, options, findings }: Subject) {
     this.#path = path;
@@ -280,6 +282,7 @@ class Pass {
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost)
       this.#facts = factsOf(walk, state, { isCopy: level !== undefined, findings: this.#findings.kept });
+    this.#members = state.members;
     this.#origin = originOf(
       state,
       walk.history && Math.max(walk.history.revision, compactRevisionOf(walk.marks)),
@@ -343,11 +346,12 @@ class Pass {
       this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'skipped' });
     }
     const { starts, receivedIndex } = this.#start;
+    const memberName = this.#members.find(({ id }) => formatId(id) === this.#facts.memberId)?.name;
     return reportOf(this.#findings, {
       path: this.#path,
       kind,
       bytes: this.#bytes,
-      facts: this.#facts,
+      facts: { ...this.#facts, ...(memberName && { memberName }) },
       alarms,
       receivedIndex,
       ...(this.#origin && { origin: this.#origin }),

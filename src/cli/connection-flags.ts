@@ -1,7 +1,8 @@
 /** Reads connection options from flags and from etcdctl's environment variables. */
+import { userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
-import { type FlagValues, flagText } from './flags.ts';
+import type { FlagValues } from './flags.ts';
 import { type HostCall, readHostConnection } from './host-flags.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';
 
@@ -68,15 +69,4 @@ export async function askedOrHostCluster(
     caFile: given.caFile ?? own.caFile,
     skipsVerify: given.skipsVerify || (!asked && own.skipsVerify),
   };
-}
-
-/** Returns the credentials. As in etcdctl, the password is given separately or as part of `name:password`. */
-function userOf(user: string | undefined, password: string | undefined): EndpointOptions['user'] {
-  if (user === undefined) return undefined;
-  if (password !== undefined) return { name: user, password };
-  const colon = user.indexOf(':');
-  if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
-  throw new UsageError('usage.arguments', `the password of ${JSON.stringify(user)} is missing`, {
-    hint: `set ETCDCTL_PASSWORD, or give it with ${flagText('password')}`,
-  });
 }

@@ -8,7 +8,7 @@ import { escapeControls } from '../bytes/text/go-text.ts';
 import { type Context, type Log, plainContext } from '../input/context.ts';
 import type { CommandCall } from './command.ts';
 import { endNow, EXIT_CODES } from './exit.ts';
-import { onBeforeText, writeData, writeError, writeProgress } from './output.ts';
+import { onBeforeText, writeData, writeError, writeNotice, writeProgress } from './output.ts';
 import { encodeJson } from './print/json.ts';
 import type { ReportValue } from './print/report.ts';
 import { Progress } from './progress.ts';
@@ -28,9 +28,7 @@ export function makeContext(options: ContextOptions): Context {
   const logOptions = { level, caller: options.caller };
   const log = options.flags['log-format'] === 'json' ? jsonLog(logOptions) : consoleLog(logOptions);
   // Under --compat, notices go to the log, as in etcdutl.
-  const notice = options.style.compat
-    ? (line: string) => log.info({}, line)
-    : (line: string) => writeError(`${escapeControls(line)}\n`);
+  const notice = options.style.compat ? (line: string) => log.info({}, line) : writeNotice;
   return plainContext({ log, signal: stopSignal(), notice, stdout: writeData, ...progressOnTerminal() });
 }
 
@@ -92,7 +90,7 @@ function stopSignal(): AbortSignal {
   return controller.signal;
 }
 
-function progressOnTerminal(): Pick<Context, 'progress'> {
+function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases'> {
   if (!isatty(STDERR)) return {};
   const progress = new Progress({
     write: writeProgress,
@@ -100,5 +98,8 @@ function progressOnTerminal(): Pick<Context, 'progress'> {
     width: () => process.stderr.columns || 80,
   });
   onBeforeText(() => progress.wipe());
-  return { progress: (label) => progress.start(escapeControls(label)) };
+  return {
+    progress: (label, options) => progress.start(escapeControls(label), options),
+    expectPhases: (count) => progress.expect(count),
+  };
 }

@@ -14,6 +14,7 @@ import {
   UsageError,
 } from '../errors.ts';
 import { flagText } from './flags.ts';
+import { hintLines, wrapped } from './print/text.ts';
 import type { Style } from './style.ts';
 
 /** Exit codes by outcome. */
@@ -72,28 +73,29 @@ function isInterruption(error: unknown): boolean {
 
 /**
  * Formats an error for stderr. Native output adds the location and hints. Only unexpected errors have a stack trace,
- * and only if `isVerbose` is set.
+ * and only if `isVerbose` is set. Scripts match the messages of etcd and etcdctl, so those are not wrapped.
  */
-export function describeError(error: unknown, style: Style, isVerbose = false): string {
+export function describeError(
+  error: unknown,
+  style: Style,
+  { isVerbose = false, isWrapped = !style.isEtcd } = {},
+): string {
   if (!(error instanceof ToolError)) {
     if (isInterruption(error)) return 'Error: interrupted\n';
     return describeDefect(error, isVerbose);
   }
   if (style.compat) return `Error: ${error.upstream ?? error.message}\n`;
 
-  const lines = [`Error: ${error.message}`];
-  const where = error.where ? describeWhere(error.where) : '';
-  if (where !== '' && !error.message.includes(where)) lines.push(`  at: ${where}`);
-  // A command stands alone on its line, so that it can be copied.
-  const steps = error.steps?.flatMap(({ text, command }) => [`  hint: ${text}:`, `    ${command}`]);
-  lines.push(...(steps ?? hintLines(error.hint).map((line) => `  ${line}`)));
-  const causes = isVerbose ? describeCauses(error.cause) : [];
-  return `${[...lines.map(withFinalNames), ...causes].map(escapeControls).join('\n')}\n`;
-}
-
-/** Returns the lines of a hint with their prefix. An indented line continues the one before it, and gets none. */
-export function hintLines(hint: string | undefined): string[] {
-  return hint?.split('\n').map((line) => (line.startsWith(' ') ? line : `hint: ${line}`)) ?? [];
+  const message = withFinalNames(error.message);
+  const where = withFinalNames(error.where ? describeWhere(error.where) : '');
+  const steps = error.steps?.map(({ text, command }) => `${text}:\n  ${command}`).join('\n');
+  const hint = steps ?? error.hint;
+  return [
+    isWrapped ? wrapped('Error: ', message) : `Error: ${escapeControls(message)}\n`,
+    where === '' || message.includes(where) ? '' : `  at: ${escapeControls(where)}\n`,
+    hintLines(hint && withFinalNames(hint)),
+    ...(isVerbose ? describeCauses(error.cause) : []).map((line) => `${escapeControls(line)}\n`),
+  ].join('');
 }
 
 function describeDefect(error: unknown, isVerbose: boolean): string {

@@ -1,10 +1,9 @@
 /** Reads the flags that select the etcd of a host, and takes connection settings from it. */
-import { escapeControls } from '../bytes/text/go-text.ts';
 import { UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
 import type { HostOptions } from '../host/find.ts';
 import { flagText, type FlagValues } from './flags.ts';
-import { writeError } from './output.ts';
+import { writeNotice } from './output.ts';
 import type { HOST_FLAGS } from './shared-flags.ts';
 
 export interface HostCall {
@@ -38,6 +37,6 @@ export async function readHostConnection(
   const connection = connectionOf(host);
   const { endpoint, certFile } = connection;
   const login = certFile === undefined ? '' : ` with ${certFile}`;
-  if (isAnnounced) writeError(`${escapeControls(`using ${endpoint}${login}, from ${host.source}`)}\n`);
+  if (isAnnounced) writeNotice(`using ${endpoint}${login}, from ${host.source}`);
   return connection;
 }

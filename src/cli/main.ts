@@ -10,7 +10,7 @@ const argv = isNamedEtcd(programPath) ? ['serve', ...words] : words;
 
 for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
   process.on(event, (error: unknown) => {
-    writeError(describeError(error, styleOf(undefined), hasDebugFlag(argv)));
+    writeError(describeError(error, styleOf(undefined), { isVerbose: hasDebugFlag(argv) }));
     endNow(EXIT_CODES.failed);
   });
 }

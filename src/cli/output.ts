@@ -6,6 +6,7 @@
 import { writeSync } from 'node:fs';
 import { escapeControlsInLines } from '../bytes/text/go-text.ts';
 import { ToolError } from '../errors.ts';
+import { splitCommand, wrapped } from './print/text.ts';
 
 const STDOUT = 1;
 const STDERR = 2;
@@ -94,6 +95,14 @@ export function writeError(text: string): void {
   flush();
   beforeText();
   writeAll(STDERR, escapeControlsInLines(text));
+}
+
+/** Writes a message to stderr, wrapped and with its command on a line of its own. */
+export function writeNotice(message: string): void {
+  const { words, command } = splitCommand(message);
+  writeError(
+    command === undefined ? wrapped('', message, 2) : `${wrapped('', `${words}:`, 2)}  ${command}\n`,
+  );
 }
 
 /** Writes the progress line to stderr without calling the {@link onBeforeText} hook. */

@@ -26,7 +26,7 @@ Examples:
   etcdkit verify backup.db                                    # is the backup good?
   etcdkit restore backup.db --all-members out                 # restore every member
   etcdkit recover /var/lib/etcd -o rescued.db                 # if there is no good backup
-  etcdkit k8s get backup.db pods -A                           # list the pods in a backup
+  etcdkit k8s deleted /var/lib/etcd --since 1h                # get a deleted namespace back
   etcdkit serve backup.db                                     # read a backup with etcdctl
 
 Run etcdkit <command> --help for flags and more examples. Other commands: version, completion.

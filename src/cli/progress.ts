@@ -1,9 +1,10 @@
 /**
- * Draws a progress line on the terminal: label, bar, bytes, rate and time left. The line appears after one second and
- * is cleared before any other output.
+ * Draws the one progress bar of a command, with the name of the current phase. Each phase has an equal share of the bar,
+ * which never moves back. The line appears after one second and is cleared before any other output.
  */
 import { humanizeBytes } from '../bytes/text/humanize.ts';
 import type { ProgressSink } from '../bytes/work/pacer.ts';
+import { cut } from './print/table.ts';
 
 const APPEARS_AFTER_MS = 1000;
 const REDRAW_MS = 100;
@@ -20,22 +21,38 @@ export interface ProgressOptions {
 
 export class Progress {
   readonly #options: ProgressOptions;
+  readonly #beganAt: number;
   #isShown = false;
   #drawnAt = -Infinity;
+  #phaseCount: number | undefined;
+  #startedCount = 0;
+  /** The filled part of the bar, from 0 to 1. */
+  #part = 0;
 
   constructor(options: ProgressOptions) {
     this.#options = options;
+    this.#beganAt = options.now();
   }
 
-  /** Starts a job. The returned sink receives the completed and total bytes. */
-  start(label: string): ProgressSink {
+  /** Sets the number of phases, which is 1 by default. Only the first call counts: it comes from the outermost operation. */
+  expect(phaseCount: number): void {
+    this.#phaseCount ??= phaseCount;
+  }
+
+  /** Starts a phase. One that only prepares an input has no share of the bar, and shows its own progress beside its name. */
+  start(label: string, { isPreparation = false } = {}): ProgressSink {
     const options = this.#options;
-    const beganAt = options.now();
+    const index = isPreparation ? undefined : this.#startedCount++;
     return (done, total) => {
-      const elapsedMs = options.now() - beganAt;
-      if (elapsedMs < APPEARS_AFTER_MS || options.now() - this.#drawnAt < REDRAW_MS) return;
-      this.#drawnAt = options.now();
-      this.#draw(progressLine({ label, done, total, elapsedMs }));
+      const count = this.#phaseCount ?? 1;
+      const own = total > 0 ? Math.min(1, done / total) : 0;
+      const hasShare = index !== undefined && index < count;
+      if (hasShare) this.#part = Math.max(this.#part, (index + own) / count);
+      const now = options.now();
+      if (now - this.#beganAt < APPEARS_AFTER_MS || now - this.#drawnAt < REDRAW_MS) return;
+      this.#drawnAt = now;
+      const amount = total <= 0 ? ` ${humanizeBytes(done)}` : hasShare ? '' : ` ${Math.floor(own * 100)}%`;
+      this.#draw(label, `${amount}  ${clock((now - this.#beganAt) / 1000)}`);
     };
   }
 
@@ -46,34 +63,19 @@ export class Progress {
     this.#options.write(WIPE);
   }
 
-  #draw(line: string): void {
+  /** A wrapped line cannot be cleared, so the label is shortened to fit. */
+  #draw(label: string, end: string): void {
+    const width = Math.max(0, this.#options.width() - 1);
+    const bar = '='.repeat(Math.round(this.#part * BAR_WIDTH)).padEnd(BAR_WIDTH);
+    const start = `[${bar}] ${String(Math.floor(this.#part * 100)).padStart(3)}%  `;
+    const shown = cut(label, Math.max(1, width - start.length - end.length));
     this.#isShown = true;
-    // A wrapped line cannot be cleared, so truncate it.
-    this.#options.write(WIPE + line.slice(0, Math.max(0, this.#options.width() - 1)));
+    this.#options.write(WIPE + cut(start + shown + end, width));
   }
 }
 
-/** Formats a line such as `reading [=====>    ] 52%  468 MB of 900 MB  610 MB/s  1s left`. */
-export function progressLine(state: {
-  label: string;
-  done: number;
-  total: number;
-  elapsedMs: number;
-}): string {
-  const { label, done, total, elapsedMs } = state;
-  const perSecond = (done * 1000) / elapsedMs;
-  const rate = `${humanizeBytes(Math.round(perSecond))}/s`;
-  if (total <= 0) return `${label}  ${humanizeBytes(done)}  ${rate}`;
-
-  const part = Math.min(1, done / total);
-  const filled = Math.round(part * BAR_WIDTH);
-  const bar = '='.repeat(filled) + ' '.repeat(BAR_WIDTH - filled);
-  const left = perSecond > 0 ? `  ${clock((total - done) / perSecond)} left` : '';
-  return `${label} [${bar}] ${Math.floor(part * 100)}%  ${humanizeBytes(done)} of ${humanizeBytes(total)}  ${rate}${left}`;
-}
-
 function clock(seconds: number): string {
-  const whole = Math.max(0, Math.ceil(seconds));
+  const whole = Math.floor(seconds);
   if (whole < 60) return `${whole}s`;
   if (whole < 3600) return `${Math.floor(whole / 60)}m${whole % 60}s`;
   return `${Math.floor(whole / 3600)}h${Math.floor((whole % 3600) / 60)}m`;

@@ -90,6 +90,6 @@ function noEtcd(root: Root): ToolError {
     });
   const where = root.path === '/' ? 'on this host' : `below ${root.path}`;
   return new ToolError('host.none', `there is no static pod, unit or process of etcd ${where}`, {
-    hint: 'run this as root on the host of a member; for a data directory alone, run etcdkit verify DIR',
+    hint: 'run this as root on the host of a member; for a data directory alone, run: etcdkit verify DIR',
   });
 }

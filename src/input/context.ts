@@ -15,8 +15,10 @@ export interface Context {
   disk: Disk;
   /** Aborted on Ctrl-C; operations then clean up and throw `interrupted`. */
   signal?: AbortSignal;
-  /** Returns a sink for the progress of a long task, in bytes done and total bytes. */
-  progress?: (label: string) => ProgressSink;
+  /** Starts a phase, and returns a sink for its done and total amounts. A preparation, such as a download, is not counted. */
+  progress?: (label: string, options?: { isPreparation: boolean }) => ProgressSink;
+  /** Receives the number of phases before the first one starts, if there are several. */
+  expectPhases?: (count: number) => void;
   /** Receives informational lines, such as a note about a step that takes extra time or disk space. */
   notice?: (line: string) => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */

@@ -8,6 +8,6 @@ export function assertSound(damage: readonly Finding[], path: string): void {
     damage.find(({ severity }) => severity === 'fatal') ??
     damage.find(({ severity }) => severity === 'lossy');
   if (!worst) return;
-  const { code, message, where, hint = `etcdkit snapshot verify ${pathArgument(path)}` } = worst;
+  const { code, message, where, hint = `etcdkit verify ${pathArgument(path)}` } = worst;
   throw new (worst.affects === 'format' ? UnsupportedError : CorruptError)(code, message, { where, hint });
 }

@@ -168,7 +168,7 @@ function assertNotDelta(operand: string, { isCommand }: InputOptions): void {
 function severalBackups(url: string): ToolError {
   return new ToolError('kind.unknown', `${url} is a folder, but not a data directory`, {
     where: { file: url },
-    hint: `name one backup; etcdkit verify ${pathArgument(url)} --summary lists them`,
+    hint: `name one backup; to list them: etcdkit verify ${pathArgument(url)} --summary`,
     affects: 'path',
   });
 }
@@ -193,7 +193,7 @@ function assertWalDirApplies(input: OpenedInput, { walDir, appliesWalToFile }: I
     'usage.arguments',
     `--wal-dir needs a data directory, but ${input.name} is ${input.isFile ? 'a file' : 'a database'}`,
     {
-      hint: 'etcdkit recover applies a WAL to a backup',
+      hint: 'to apply a WAL to a backup, use etcdkit recover',
     },
   );
 }

@@ -44,7 +44,7 @@ export async function copyLevel(level: string, output: string, context: Context)
     assertFreeSpace(level, directory.sizeBytes);
     const files = listNames(level).flatMap((name) => entryAt(join(level, name)) ?? []);
     const { disk, signal, progress } = context;
-    const pacer = new Pacer({ signal, progress: progress?.(`copying ${level}`) });
+    const pacer = new Pacer({ signal, progress: progress?.(`copying ${level}`, { isPreparation: true }) });
     const fd = disk.create(output, FILE_MODE);
     try {
       const bolt = { write: (bytes: Uint8Array, at: number): void => disk.write(fd, bytes, at) };

@@ -111,7 +111,7 @@ async function unpackSelection(
     usage,
     disk,
     signal,
-    progress: openStream ? undefined : progress?.(`unpacking ${path}`),
+    progress: openStream ? undefined : progress?.(`unpacking ${path}`, { isPreparation: true }),
   });
   try {
     for await (const part of parts) {

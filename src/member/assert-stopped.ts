@@ -12,6 +12,6 @@ export function assertStopped(path: string): void {
 export function runningMember(path: string): RefusedError {
   return new RefusedError('lock.held', `${path} is locked: an etcd is running on it`, {
     where: { file: path },
-    hint: 'ask the running member: etcdkit snapshot save --endpoints URL -o FILE; or stop it first',
+    hint: 'stop it first, or ask the running member: etcdkit save --endpoints URL -o FILE',
   });
 }

@@ -58,7 +58,7 @@ export function mistakenDirectory(path: string): ToolError | undefined {
   const mistaken = (what: string, advice: string, instead: string): ToolError =>
     new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
       where: { file: path },
-      hint: `${advice}: etcdkit snapshot verify ${pathArgument(instead)}`,
+      hint: `${advice}: etcdkit verify ${pathArgument(instead)}`,
       affects: 'path',
     });
   if (isMemberPart(path)) {

@@ -24,6 +24,7 @@ import { formatId } from '../format/ids.ts';
 import type { Context } from '../input/context.ts';
 import { childOf } from '../input/folder-entry.ts';
 import { readFolder } from '../input/folder.ts';
+import { isS3Url } from '../input/s3/url.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { createFile, outputTo } from '../store/new-file.ts';
@@ -83,6 +84,7 @@ interface Fetched extends BackupName {
  */
 export async function takeBackup(options: BackupOptions, context: Context): Promise<BackupReport> {
   const began = performance.now();
+  context.expectPhases?.(isS3Url(options.destination) ? 4 : 3);
   const { destination: folder, recipients = [] } = options;
   if (options.keep !== undefined && !(Number.isInteger(options.keep) && options.keep >= 1))
     throw new UsageError('usage', 'the number of backups to keep must be at least 1');

@@ -73,6 +73,7 @@ export interface DrillReport {
 export async function drill(operand: string, options: DrillOptions, context: Context): Promise<DrillReport> {
   const { output, etcd, startTimeoutMs = START_TIMEOUT_MS } = options;
   const { signal } = context;
+  context.expectPhases?.(2);
   if (output !== undefined) {
     assertAbsent(output);
     assertOutside(output, operand);

@@ -58,6 +58,7 @@ export async function recover(
   options: RecoverOptions,
   context: Context,
 ): Promise<RecoverReport> {
+  context.expectPhases?.(options.output === undefined ? 1 : 3);
   for (const output of [options.output, options.lost].filter((path) => path !== undefined)) {
     assertAbsent(output);
     assertOutside(output, ...paths, ...(options.walDir === undefined ? [] : [options.walDir]));

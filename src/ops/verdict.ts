@@ -87,7 +87,7 @@ function needsRecovery({ verdict, next }: VerifyReport): boolean {
 }
 
 /** Returns a path for a recovered backup that does not exist and is outside the input. */
-function freeName(input: string): string {
+export function freeName(input: string): string {
   const isInside = (resolve() + sep).startsWith(resolve(input) + sep);
   const stem = isInside ? resolve(input, '..', 'rescued') : 'rescued';
   let name = `${stem}.db`;

@@ -7,7 +7,7 @@ import { Writer } from '../../src/bytes/memory/writer.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { verifySummary } from '../../src/cli/print/verify.ts';
+import { verifyText } from '../../src/cli/print/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE, txnRequest } from '../../src/format/proto/rpcpb.ts';
@@ -30,12 +30,13 @@ import { Random } from '../support/mutate.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
 import { SimulatedMember } from '../support/simulated-member.ts';
+import { unwrapped } from '../support/text.ts';
 import { plant, unpackSparsely } from './directories.ts';
 
 const DATABASE = Buffer.from(buildDatabase({ records: [put(2, 'a')] }));
 
 const check = (path: string): Promise<VerifyReport> => verifySnapshot(path, {}, plainContext());
-const summaryOf = (report: VerifyReport): string => verifySummary(report, Infinity);
+const summaryOf = (report: VerifyReport): string => unwrapped(verifyText(report, { isVerbose: true }));
 
 function fileOf(t: TestContext, bytes: Uint8Array): string {
   const path = join(scratch(t), 'input.db');

@@ -6,7 +6,7 @@ import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { LAYERS, type Layer, type VerifyReport } from '../../src/check/report.ts';
 import { verify, type VerifyOptions } from '../../src/check/verify.ts';
-import { verifySummary } from '../../src/cli/print/verify.ts';
+import { verifyText } from '../../src/cli/print/verify.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import {
   buildDatabase,
@@ -403,5 +403,5 @@ test('lost-key-root: leaves the revision and the counts unknown', async (t) => {
   const report = await verify(fileOf(t, bytes.fill(0, start, start + bolt.live.pageSize)));
   const { revision, keys, records, members } = report.facts;
   assert.deepEqual([revision, keys, records, members], [undefined, undefined, undefined, 1]);
-  assert.match(verifySummary(report, 0), /revision and number of keys unknown/);
+  assert.match(verifyText(report, { isVerbose: false }), /revision unknown/);
 });

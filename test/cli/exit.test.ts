@@ -64,7 +64,7 @@ test('prints causes without a stack in verbose mode', () => {
   const cause = new Error('disk on fire', { cause: 'a match' });
   const error = new ToolError('io.failed', 'cannot read', { cause });
   assert.equal(
-    describeError(error, native, true),
+    describeError(error, native, { isVerbose: true }),
     'Error: cannot read\n  caused by: disk on fire\n  caused by: a match\n',
   );
 });
@@ -76,7 +76,7 @@ test('labels an unexpected error as a defect and prints its stack only in verbos
     'Error: unexpected: x is undefined\n  this is a defect in etcdkit; --log-level debug shows where\n',
   );
   assert.match(
-    describeError(defect, native, true),
+    describeError(defect, native, { isVerbose: true }),
     /^Error: unexpected: x is undefined\n.*\nTypeError: .*\n +at /s,
   );
 });

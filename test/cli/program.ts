@@ -1,6 +1,7 @@
 /** Runs the program as a process. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { unwrapped } from '../support/text.ts';
 
 /** Repository root, relative to `dist/test/cli`. */
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -8,6 +9,7 @@ export const BIN = fileURLToPath(new URL('../../../bin/etcdkit.js', import.meta.
 
 export interface Ran {
   stdout: string;
+  /** With each message on one line. */
   stderr: string;
   exitCode: number | null;
 }
@@ -19,5 +21,5 @@ export function runProgram(args: readonly string[], environment: Record<string, 
     env: { ...inherited, ...environment },
     maxBuffer: 1 << 28,
   });
-  return { stdout: result.stdout, stderr: result.stderr, exitCode: result.status };
+  return { stdout: result.stdout, stderr: unwrapped(result.stderr), exitCode: result.status };
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Progress, progressLine } from '../../src/cli/progress.ts';
+import { Progress } from '../../src/cli/progress.ts';
 
 const WIPE = '\r\u001b[K';
 
@@ -23,10 +23,7 @@ test('draws nothing in the first second, then at most ten times per second', () 
   for (; time.ms < 2000; time.ms += 20) report(time.ms, 4000);
   assert.equal(written.length, 10);
   assert.ok(written[0]!.startsWith(WIPE));
-  assert.match(
-    written[0]!.slice(WIPE.length),
-    /^reading \[=+ +\] 25% {2}1\.0 kB of 4\.0 kB {2}1\.0 kB\/s {2}3s left$/,
-  );
+  assert.match(written[0]!.slice(WIPE.length), /^\[==== +\] {2}25% {2}reading {2}1s$/);
 });
 
 test('clears the line only once', () => {
@@ -49,12 +46,27 @@ test('never wraps the line', () => {
   assert.equal(written[0]!.length, WIPE.length + 19);
 });
 
-test('handles unknown, wrong and unreached totals', () => {
-  const line = (done: number, total: number): string =>
-    progressLine({ label: 'x', done, total, elapsedMs: 2000 });
-  assert.equal(line(4000, 0), 'x  4.0 kB  2.0 kB/s');
-  assert.equal(line(0, 10), `x [${' '.repeat(16)}] 0%  0 B of 10 B  0 B/s`);
-  assert.equal(line(20, 10), `x [${'='.repeat(16)}] 100%  20 B of 10 B  10 B/s  0s left`);
-  assert.match(line(1000, 61_000), / 2m0s left$/);
-  assert.match(line(1000, 4_000_000), / 2h13m left$/);
+test('gives each phase a share of one bar, which never moves back', () => {
+  const { progress, written, time } = recorder();
+  progress.expect(2);
+  progress.expect(5);
+  const advance = (label: string, done: number, total: number, isPreparation = false): void => {
+    time.ms += 1000;
+    progress.start(label, { isPreparation })(done, total);
+  };
+  advance('downloading', 4000, 0, true);
+  advance('reading', 20, 10);
+  advance('unpacking', 1, 4, true);
+  advance('writing', 1, 2);
+  advance('unexpected', 1, 10);
+  assert.deepEqual(
+    written.map((line) => line.replace(/.*\] +/s, '')),
+    [
+      '0%  downloading 4.0 kB  1s',
+      '50%  reading  2s',
+      '50%  unpacking 25%  3s',
+      '75%  writing  4s',
+      '75%  unexpected 10%  5s',
+    ],
+  );
 });

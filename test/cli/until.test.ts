@@ -50,7 +50,7 @@ test('rejects other values, and --until together with --rev', () => {
     '-1',
     'index:',
     'before-delete:',
-    '2026-03-02T09:00',
+    '03/02/2026',
     '2026-02-31T09:00Z',
     '2026-03-02T25:00Z',
   ])

@@ -42,6 +42,7 @@ test('logs the lines that operators search for', { skip: skipReason('3.6') }, as
       'log-format': 'json',
       compat: undefined,
       help: false,
+      json: false,
     },
     given: new Map([
       ['data-dir', 'x'],

@@ -13,7 +13,7 @@ import { type ExitStatus, EXIT_CODES } from '../../src/cli/exit.ts';
 import { type Flags, flagText } from '../../src/cli/flags.ts';
 import { type DescribedCommand, helpParagraphs } from '../../src/cli/help.ts';
 import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
-import { VERSION } from '../../src/cli/version.ts';
+import { VERSION } from '../../src/ops/version.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';
 import { projectRoot } from '../support/project.ts';
 

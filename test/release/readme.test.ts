@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { VERSION } from '../../src/cli/version.ts';
+import { VERSION } from '../../src/ops/version.ts';
 import { fixture } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { INSTALL_BLOCKS } from '../support/readme.ts';

@@ -68,6 +68,7 @@ export const GATE = [
   'format/wal/reader',
   'format/wal/segment',
   'format/wal/writer',
+  'library/',
   'input/input',
   'input/layouts',
   'input/gardener/',

@@ -143,7 +143,8 @@ async function answerCall(scratch: string): Promise<number> {
   );
   const runs = await (programRuns ??= startPrograms());
   const ran = await runs.run(argv, { directory, programPath, environment });
-  for (const name of ['stdout', 'stderr'] as const) writeFileSync(join(scratch, name), ran[name]);
+  writeFileSync(join(scratch, 'stdout'), ran.stdout);
+  writeFileSync(join(scratch, 'stderr'), ran.wrappedStderr);
   return ran.exitCode;
 }
 
@@ -198,7 +199,11 @@ function describeResult({ stdout, stderr, exit }: Result): string {
 }
 
 function mask(text: string, work: string): string {
+  // The line breaks of a sentence depend on the length of the paths in it.
+  const joined = (sentence: string): string =>
+    sentence.includes(work) ? sentence.replaceAll(/\n +/g, ' ') : sentence;
   return text
+    .replaceAll(/^.*(?:\n {7,}(?!etcd)\S.*)+/gm, joined)
     .replaceAll(work, '<work>')
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g, '<time>')
     .replace(/(?<![\w.])\d+(?:\.\d+)?(?:ns|µs|ms|s)\b(?! left)/g, (duration) =>

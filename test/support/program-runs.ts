@@ -4,6 +4,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, truncateSync } from 'node
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Asked } from './program-child.ts';
+import { unwrapped } from './text.ts';
 import { HANG_MS } from './tier.ts';
 
 const CHILD = fileURLToPath(new URL('program-child.js', import.meta.url));
@@ -11,7 +12,9 @@ const CHILD = fileURLToPath(new URL('program-child.js', import.meta.url));
 export interface ProgramRun {
   exitCode: number;
   stdout: Buffer;
+  /** With each message on one line, because the line breaks depend on the length of its paths. */
   stderr: string;
+  wrappedStderr: string;
   tookMs: number;
 }
 
@@ -42,7 +45,14 @@ export class ProgramRuns {
     this.#child.send({ argv, ...where } satisfies Asked);
     const { exitCode, tookMs } = (await this.#answer()) as Pick<ProgramRun, 'exitCode' | 'tookMs'>;
     const [stdout, stderr] = this.#paths;
-    return { exitCode, tookMs, stdout: readFileSync(stdout), stderr: readFileSync(stderr, 'utf8') };
+    const wrappedStderr = readFileSync(stderr, 'utf8');
+    return {
+      exitCode,
+      tookMs,
+      stdout: readFileSync(stdout),
+      stderr: unwrapped(wrappedStderr),
+      wrappedStderr,
+    };
   }
 
   #answer(): Promise<unknown> {

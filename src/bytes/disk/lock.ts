@@ -78,7 +78,7 @@ function lockHeld(path: string): RefusedError {
     `${path} is locked by ${holder ?? 'another process'}: a running etcd?`,
     {
       where: { file: path },
-      hint: 'stop that etcd first, or ask it over its API: etcdctl defrag, etcdctl snapshot save',
+      hint: 'stop that etcd first, or ask it over its API, with etcdkit ctl defrag or etcdkit save',
     },
   );
 }

@@ -8,18 +8,18 @@ import type { BackupReport } from '../../ops/backup.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { askedOrHostCluster } from '../connection-flags.ts';
 import { type Flags, flagText } from '../flags.ts';
-import { writeError, writeReport } from '../output.ts';
+import { writeNotice, writeReport } from '../output.ts';
 import { formatOrMetrics, type Gauge, METRICS_FLAGS, metricsText } from '../print/metrics.ts';
 import { choosePrinter } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
-import { reportLine } from '../print/verify.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { labeledLine } from '../print/text.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {
   keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },
   'encrypt-to': { kind: 'list', text: 'Encrypt to this public key of age, age1…; may be repeated' },
   ...METRICS_FLAGS,
-  json: SHARED_FLAGS.json,
+
   ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
   endpoints: { kind: 'list', text: 'Use the first healthy one of these members (env ETCDCTL_ENDPOINTS)' },
@@ -30,7 +30,7 @@ export const backup = defineCommand({
   summary: 'Store a verified backup in a directory or a bucket, and prune older ones',
   detail:
     'Without --endpoints, it uses the etcd of this host. Takes a backup from a healthy member, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back. Only then does --keep remove older backups: only files that this command has named, and only those of this cluster. If a stored backup has a higher revision than the new one, the cluster may have lost its data; then nothing is removed, and the exit code is 3. Two jobs at once are safe.',
-  operands: { usage: '<destination>', min: 1, max: 1, upstream: 'own' },
+  operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
@@ -76,7 +76,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
     }
     throw error;
   });
-  for (const warning of report.warnings) writeError(`Warning: ${escapeControls(warning)}\n`);
+  for (const warning of report.warnings) writeNotice(`Warning: ${warning}`);
   if (format === 'simple' || file) writeReport(jobText(report));
   else if (format !== 'prometheus')
     choosePrinter({ ...call, flags: { ...flags, 'write-out': format } })({ entries: [jobEntry(report)] });
@@ -89,11 +89,11 @@ function jobText(report: BackupReport): string {
   const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
   return [
     `stored ${escapeControls(path)}\n`,
-    reportLine('backup', `${content}, verified and read back`),
-    reportLine('from', `${endpoint}, cluster ${formatId(report.clusterId)}`),
-    ...pruned.map((one) => reportLine('removed', one)),
-    reportLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
-    reportLine('took', `${(tookMs / 1000).toFixed(1)}s`),
+    labeledLine('backup', `${content}, verified and read back`),
+    labeledLine('from', `${endpoint}, cluster ${formatId(report.clusterId)}`),
+    ...pruned.map((one) => labeledLine('removed', one)),
+    labeledLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
+    labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
   ].join('');
 }
 

@@ -1,4 +1,4 @@
-/** Formats the report of `compare`: each member, the comparison of their data, and the member to keep. */
+/** Formats the report of `compare`: the member to keep, the comparison of the data, and each member. */
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
 import type { Conflict } from '../../ops/inspect/compare/conflicts.ts';
@@ -10,12 +10,11 @@ import { entryValue } from '../print/json.ts';
 import { keyItems } from '../print/key-items.ts';
 import { keyText } from '../print/key-text.ts';
 import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
+import { labeledLine as line, wrapped } from '../print/text.ts';
 
-const LABEL_WIDTH = 10;
 /** Maximum number of divergent keys in the text report. */
 const SHOWN_KEYS = 10;
 
-const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
 const listed = (members: readonly ComparedMember[], word = 'and'): string => {
   const paths = members.map(({ path }) => path);
   const last = paths.pop()!;
@@ -27,29 +26,29 @@ const compactedText = (revision: number): string =>
 /** Returns the text report. */
 export function compareText(report: CompareReport): string {
   const { members, clusters, agreement, divergences, ranking, completeness } = report;
-  let text = members.map(memberText).join('');
+  const details = members.map(memberText).join('');
   if (clusters.length > 1) {
     const groups = clusters.map((cluster) => `${listed(cluster)} (${clusterText(cluster[0]!)})`);
-    return `${text}These are members of different clusters: ${groups.join('; ')}\n`;
+    return wrapped('', `These are members of different clusters: ${groups.join('; ')}`, 2) + details;
   }
-  if (agreement) text += agreementText(agreement);
-  else if (members.length > 1) text += 'No two members share a revision, so their data cannot be compared\n';
-  text += report.conflicts.map(conflictText).join('');
-  text += divergences.map(divergenceText).join('');
-  text += recommendationText(report);
+  let text = wrapped('', recommendationText(report), 2);
   for (const [i, { rank, member, reasons }] of ranking.entries()) {
     text += line(String(rank), [member.path, reasons.join('; ')].filter((part) => part !== '').join(': '));
     if (i === 0 && completeness) text += line('', completenessText(completeness));
   }
-  return text;
+  if (agreement) text += agreementText(agreement);
+  else if (members.length > 1) text += 'No two members share a revision, so their data cannot be compared\n';
+  return (
+    text + report.conflicts.map(conflictText).join('') + divergences.map(divergenceText).join('') + details
+  );
 }
 
 /** Returns the heading of the ranking. The runbooks take the member to keep from a line that begins with `Keep`. */
 function recommendationText({ isForked, ranking, agreement }: CompareReport): string {
   if (isForked)
-    return 'Choose the member to keep: these have different histories, as after a wipe or a restore\n';
+    return 'Choose the member to keep: these have different histories, as after a wipe or a restore';
   const best = ranking.filter(({ rank }) => rank === 1).map(({ member }) => member);
-  return `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}\n`;
+  return `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}`;
 }
 
 function isContested(best: readonly ComparedMember[], agreement: Agreement | undefined): boolean {
@@ -67,7 +66,7 @@ function completenessText({ isComplete, reason }: NonNullable<CompareReport['com
 function memberText(member: ComparedMember): string {
   const { path, kind, verdict, damage, damageCount, revision, compactRevision } = member;
   const { memberId, name, applied, last, commit = 0, schemaVersion } = member;
-  let text = `${path}: ${verdict}\n`;
+  let text = `${path}: ${verdict === 'GOOD with notes' ? 'GOOD' : verdict}\n`;
   if (damage)
     text += line('damage', `${damage.message}${damageCount > 1 ? `, and ${damageCount - 1} more` : ''}`);
   if (!member.isRead) return text;
@@ -79,7 +78,7 @@ function memberText(member: ComparedMember): string {
     const compaction = damageCount > 0 && compactRevision < 0 ? '' : `, ${compactedText(compactRevision)}`;
     text += line('database', `revision ${revision}${compaction}${at}${schema}`);
   }
-  return last ? text + line('log', `to ${placeText(last)}, committed to ${commit}`) : text;
+  return last ? text + line('WAL', `to ${placeText(last)}, committed to ${commit}`) : text;
 }
 
 function clusterText({ clusterId, knownIds }: ComparedMember): string {
@@ -118,7 +117,11 @@ function divergenceText({ from, member, divergence }: MemberDivergence): string 
   const since = isCompacted
     ? `at revision ${revision} or earlier, which is compacted`
     : `at revision ${revision}`;
-  let text = `${member.path} parts from ${from.path} ${since}; ${recordCount === 1 ? 'one record differs' : `${recordCount} records differ`}\n`;
+  let text = wrapped(
+    '',
+    `${member.path} parts from ${from.path} ${since}; ${recordCount === 1 ? 'one record differs' : `${recordCount} records differ`}`,
+    2,
+  );
   for (const { key, ours, theirs } of keys.slice(0, SHOWN_KEYS)) {
     text += `  ${keyText(key)}\n`;
     text += `    ${from.path}: ${changeText(ours)}\n    ${member.path}: ${changeText(theirs)}\n`;

@@ -4,8 +4,8 @@ import { isDirectoryKind } from '../../member/paths.ts';
 import type { CompareReport } from '../../ops/inspect/compare.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
+import { writeVerdicts } from '../print/verdict-colours.ts';
 import { compareDocument, comparisonEntries, compareText } from './compare-printer.ts';
 
 export const compare = defineCommand({
@@ -30,7 +30,7 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const report = await compareMembers(call.operands, await call.context());
   if (report.members.length === 1 && !isDirectoryKind(report.members[0]!.kind))
     throw new UsageError('usage.arguments', 'compare needs a second input');
-  if (format === 'simple') writeReport(compareText(report));
+  if (format === 'simple') writeVerdicts(call, compareText(report));
   else print(format === 'json' ? compareDocument(report) : comparisonEntries(report));
   return exitStatusOf(report);
 }

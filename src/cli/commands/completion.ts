@@ -17,7 +17,14 @@ const SHELLS = new Map([
 export const completion = defineCommand({
   name: 'completion',
   summary: 'Print a shell completion script',
-  operands: { usage: '<shell>', min: 1, max: 1, words: [...SHELLS.keys()], upstream: 'cobra' },
+  operands: {
+    usage: '<shell>',
+    min: 1,
+    max: 1,
+    isNotInput: true,
+    words: [...SHELLS.keys()],
+    upstream: 'cobra',
+  },
   flags: {},
   examples: [
     ['completion bash > /etc/bash_completion.d/etcdkit', 'install completion for bash'],
@@ -31,8 +38,9 @@ export const completion = defineCommand({
   run,
 });
 
-async function run({ operands, style }: CommandCall): Promise<void> {
-  writeOut(completionScript(operands[0]!, style.program));
+async function run({ operands, style, flags }: CommandCall): Promise<void> {
+  const script = completionScript(operands[0]!, style.program);
+  writeOut(flags.json ? `${JSON.stringify({ shell: operands[0], script })}\n` : script);
 }
 
 /** Returns the script that completes `program`. Throws `usage` for an unknown shell. */

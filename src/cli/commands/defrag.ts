@@ -1,9 +1,10 @@
 /** The `defrag` command. */
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
+import { defragTargetOf } from '../../ops/maintenance/defrag-target.ts';
 import type { DefragReport, DefragTarget } from '../../ops/maintenance/defrag.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import { type Flags, flagText } from '../flags.ts';
+import type { Flags } from '../flags.ts';
 import { writeReport } from '../output.ts';
 import { defragText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
@@ -24,13 +25,13 @@ export const defrag = defineCommand({
   name: 'defrag',
   summary: 'Rewrite a database without its free space',
   detail:
-    'Checks the data while copying it, and verifies the result before it replaces the old file. Needs as much free disk space as the result; --dry-run prints that size. Checks the pages and the history while it copies; only verify checks the WAL and the other buckets.',
-  operands: { usage: '[file]', min: 0, max: 1, upstream: 'ignore' },
+    'A data directory is defragmented in place, unless --output is given. Checks the data while copying it, and verifies the result before it replaces the old file. Needs as much free disk space as the result; --dry-run prints that size. Checks the pages and the history while it copies; only verify checks the WAL and the other buckets.',
+  operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
   examples: [
-    ['defrag --data-dir /var/lib/etcd', 'defragment a stopped member'],
+    ['defrag /var/lib/etcd', 'defragment a stopped member'],
     ['defrag backup.db -o small.db', 'defragment a backup and append a new SHA-256'],
-    ['defrag --data-dir /var/lib/etcd --dry-run', 'show how much space would be freed'],
+    ['defrag /var/lib/etcd --dry-run', 'show how much space would be freed'],
   ],
   run,
 });
@@ -61,31 +62,15 @@ function inUpstreamWords(error: unknown, dataDir: string | undefined): unknown {
   return new ToolError(error.code, text, { cause: error });
 }
 
-function readTarget({ flags, operands }: DefragCall): DefragTarget {
-  const [file] = operands;
-  const { 'data-dir': dataDir, 'in-place': isInPlace, output } = flags;
-  if (file === undefined && dataDir === undefined) {
-    throw new UsageError('usage', `give a file, or ${flagText('data-dir')}`, {
+function readTarget({ flags, style }: DefragCall): DefragTarget {
+  const { 'data-dir': path, 'in-place': isInPlace, output } = flags;
+  if (path === undefined) {
+    throw new UsageError('usage', 'defrag needs a data directory or a file', {
       upstream: 'required flag(s) "data-dir" not set',
     });
   }
-  if (dataDir !== undefined) {
-    if (file !== undefined || output !== undefined || isInPlace) {
-      throw new UsageError(
-        'usage',
-        `${flagText('data-dir')} goes without a file, ${flagText('output')} and ${flagText('in-place')}`,
-      );
-    }
-    return { dataDir };
-  }
-  const isClear = output === undefined ? isInPlace || flags['dry-run'] : !isInPlace;
-  if (!isClear) {
-    throw new UsageError(
-      'usage',
-      `give ${flagText('output')} or ${flagText('in-place')} for where the result goes`,
-    );
-  }
-  return output === undefined ? { file: file!, inPlace: true } : { file: file!, output };
+  if (style.compat && output === undefined && !isInPlace) return { dataDir: path };
+  return defragTargetOf(path, { output, inPlace: isInPlace, dryRun: flags['dry-run'] });
 }
 
 function describeDefrag(report: DefragReport): Report {

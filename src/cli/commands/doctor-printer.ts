@@ -1,25 +1,13 @@
 /** Formats the report of `doctor`: the verdict, each cause with its proof and commands, and what was not checked. */
-import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { ToolError } from '../../errors.ts';
 import type { Cause } from '../../host/doctor/diagnosis.ts';
 import type { RemedyStep } from '../../host/doctor/remedies.ts';
 import type { DoctorReport } from '../../ops/doctor.ts';
 import type { ReportEntry, ReportValue } from '../print/report.ts';
+import { wrapped } from '../print/text.ts';
 
-const WIDTH = 100;
 const LABEL_WIDTH = 14;
-
-/** Breaks a text at spaces. The lines after the first are indented as far as `start` reaches. */
-function wrapped(start: string, text: string): string {
-  const lines = [''];
-  for (const word of escapeControls(text).split(' ')) {
-    const last = lines.at(-1)!;
-    if (last !== '' && start.length + last.length + word.length >= WIDTH) lines.push(word);
-    else lines[lines.length - 1] = last === '' ? word : `${last} ${word}`;
-  }
-  return `${start}${lines.join(`\n${' '.repeat(start.length)}`)}\n`;
-}
 
 const labelled = (label: string, lines: readonly string[]): string =>
   lines.map((line, at) => wrapped(`  ${at === 0 ? label : ''}`.padEnd(LABEL_WIDTH), line)).join('');

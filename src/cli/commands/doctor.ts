@@ -5,16 +5,15 @@ import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { hostOptionsOf } from '../host-flags.ts';
-import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import { HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { writeVerdicts } from '../print/verdict-colours.ts';
+import { HOST_FLAGS } from '../shared-flags.ts';
 import { doctorEntry, doctorText, noHostEntry } from './doctor-printer.ts';
 
 const FLAGS = {
   ...HOST_FLAGS,
   peer: { kind: 'list', text: 'Also ask the member at this peer URL; may be repeated' },
   timeout: { kind: 'duration', default: '2s', text: 'Wait this long for each answer of a member' },
-  json: SHARED_FLAGS.json,
 } as const satisfies Flags;
 
 const EXIT_STATUS = { HEALTHY: 'good', 'CAUSE FOUND': 'damage', UNDECIDED: 'failed' } as const;
@@ -37,9 +36,9 @@ export const doctor = defineCommand({
 });
 
 async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const flags = { ...call.flags, ...(call.flags.json && { 'write-out': 'json' }) };
-  const print = choosePrinter({ ...call, flags });
-  const isSimple = formatOf({ ...call, flags }) === 'simple';
+  const { flags } = call;
+  const print = choosePrinter(call);
+  const isSimple = formatOf(call) === 'simple';
   const peerUrls = parseUrls(
     flags.peer,
     (message) => new UsageError('usage', `${flagText('peer')}: ${message}`),
@@ -53,7 +52,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
     if (!isSimple && error instanceof ToolError) print({ entries: [noHostEntry(error)] });
     throw error;
   });
-  if (isSimple) writeReport(doctorText(report));
+  if (isSimple) writeVerdicts(call, doctorText(report));
   else print({ entries: [doctorEntry(report)] });
   return EXIT_STATUS[report.verdict];
 }

@@ -6,10 +6,10 @@ import type { DrillReport } from '../../ops/drill.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
-import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
-import { reportLine } from '../print/verify.ts';
+import { labeledLine } from '../print/text.ts';
+import { writeVerdicts } from '../print/verdict-colours.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { parseTargetVersion } from '../target-version.ts';
 import { readUntil } from '../until.ts';
@@ -62,7 +62,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   };
   const { drill: runDrill } = await import('../../ops/drill.ts');
   const report = await runDrill(call.operands[0]!, options, await call.context());
-  if (formatOf(call) === 'simple') writeReport(drillText(report));
+  if (formatOf(call) === 'simple') writeVerdicts(call, drillText(report));
   else print({ entries: [drillEntry(report)] });
   return 'good';
 }
@@ -78,14 +78,14 @@ function drillText(report: DrillReport): string {
   const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
   return [
     `${escapeControls(path)}: COMES UP${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}\n`,
-    reportLine('server', server),
-    reportLine(
+    labeledLine('server', server),
+    labeledLine(
       'read',
       `${plural(keyCount, 'key')} at revision ${revision}; hash ${hash.slice(0, 16)} matches`,
     ),
-    ...notes.map((note) => reportLine('origin', note)),
-    reportLine('recovery', `${seconds(restoreMs + startMs)} (${times})`),
-    output === undefined ? '' : reportLine('kept', `${output}, with authentication off`),
+    ...notes.map((note) => labeledLine('origin', note)),
+    labeledLine('recovery', `${seconds(restoreMs + startMs)} (${times})`),
+    output === undefined ? '' : labeledLine('kept', `${output}, with authentication off`),
   ].join('');
 }
 

@@ -6,10 +6,8 @@ import { bytesOf, type SpaceRow, type SpaceSums } from '../../ops/inspect/space/
 import { type BarRow, printBars } from '../print/bars.ts';
 import { keyText } from '../print/key-text.ts';
 import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
+import { labeledLine as line } from '../print/text.ts';
 
-const LABEL_WIDTH = 10;
-
-const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
 const partsText = (parts: readonly SpacePart[]): string =>
   parts.map(({ what, bytes }) => `${what} ${withCommas(bytes)}`).join(' + ');
 
@@ -18,15 +16,17 @@ interface SpaceTextOptions {
   heading: string;
   /** Terminal width. If it is set, rows have bars. */
   width: number | undefined;
+  /** Whether to print the account of all bytes. */
+  isVerbose: boolean;
 }
 
-export function spaceText(report: SpaceReport, { heading, width }: SpaceTextOptions): string {
+export function spaceText(report: SpaceReport, { heading, width, isVerbose }: SpaceTextOptions): string {
   const { path, written, sizeBytes, beside } = report;
   let text = `${path}: ${humanizeBytes(sizeBytes)}${historyText(report)}\n`;
   if (written) text += `Written in revisions ${written.from} to ${written.to}:\n`;
   text += printBars(barRows(report, heading), width);
-  text += line('bytes', `${partsText(report.parts)} = ${withCommas(sizeBytes)}`);
-  if (beside.length > 0) text += line('beside', partsText(beside));
+  if (isVerbose) text += line('bytes', `${partsText(report.parts)} = ${withCommas(sizeBytes)}`);
+  if (isVerbose && beside.length > 0) text += line('beside', partsText(beside));
   return text + forecastText(report);
 }
 

@@ -40,6 +40,7 @@ const FLAGS = {
     default: '0',
     text: 'Estimate a compaction to this revision; 0 is the latest',
   },
+  verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
 type DuCall = CommandCall<typeof FLAGS>;
@@ -48,7 +49,7 @@ export const du = defineCommand({
   name: 'du',
   summary: 'Show disk usage by prefix, and the size after a defragmentation',
   detail:
-    'Reads the database once, without locking or changing it. The rows account for every byte of the file, and their sum is printed. Live data is the latest record of each existing key; history is the data that a compaction removes. The size after a defragmentation is estimated to within 1%, both for etcdkit and for etcd, which leaves room in its pages. A running etcd preallocates up to 16 MB more.',
+    'Reads the database once, without locking or changing it. The rows account for every byte of the file, and --verbose prints their sum. Live data is the latest record of each existing key; history is the data that a compaction removes. The size after a defragmentation is estimated to within 1%, both for etcdkit and for etcd, which leaves room in its pages. A running etcd preallocates up to 16 MB more.',
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -87,7 +88,9 @@ async function run(call: DuCall): Promise<ExitStatus> {
   const report = await measureSpace(path, options, await call.context());
   if (format === 'simple') {
     const heading = options.top ? 'key' : flags.by;
-    writeReport(spaceText(report, { heading, width: terminalOf(call.environment).width }));
+    writeReport(
+      spaceText(report, { heading, isVerbose: flags.verbose, width: terminalOf(call.environment).width }),
+    );
   } else print(format === 'json' ? spaceDocument(report) : spaceRows(report));
   return damage.finish(path);
 }

@@ -4,7 +4,7 @@ import { plainContext } from '../../input/context.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
 import type { EditChanges } from '../../ops/maintenance/edit/changes.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import { type Flags, flagText } from '../flags.ts';
+import type { Flags } from '../flags.ts';
 import { writeData, writeReport } from '../output.ts';
 import { readPassword } from '../password.ts';
 import { entryValue } from '../print/json.ts';
@@ -60,7 +60,7 @@ export const edit = defineCommand({
   summary: 'Compact, delete keys, clear alarms or reset access without a server',
   detail:
     'Writes a backup of the input with the changes, and verifies it. The input is a backup or a stopped member, whose whole WAL is applied first. It is never changed. The result starts a new history: stop all members, edit the newest (etcdkit compare finds it), and restore all from the result. A lease has expired if its TTL is shorter than the time since the last write to the input.',
-  operands: { usage: '<file|dir>', min: 0, max: 1, flag: 'data-dir', upstream: 'own' },
+  operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['edit /var/lib/etcd -o edited.db --compact --disarm', 'free space after NOSPACE'],
@@ -91,39 +91,13 @@ async function run(call: EditCall): Promise<void> {
   else print({ entries: [editEntry(report)] });
 }
 
-async function readChanges({ flags, given }: EditCall): Promise<EditChanges> {
-  const names = Object.keys(CHANGE_FLAGS);
-  if (!names.some((name) => given.has(name)))
-    throw new UsageError('usage.arguments', 'no change was named', {
-      hint: `pass one of ${names.map(flagText).join(', ')}`,
-    });
-  // An unset shell variable must not select all keys, or pass as an edit without a change.
-  for (const name of ['delete', 'delete-prefix', 'revoke-lease'] as const) {
-    if (flags[name].includes(''))
-      throw new UsageError('usage', `${flagText(name)} needs a value that is not empty`);
-    // Node replaces other bytes with this character, so the value would name another key.
-    if (flags[name].some((value) => value.includes('\ufffd')))
-      throw new UsageError('usage', `${flagText(name)} needs a value in UTF-8`);
-  }
-  const { compact, password: user } = flags;
-  if (compact !== undefined && !/^(?:latest|[1-9]\d{0,14})$/.test(compact))
-    throw new UsageError('usage', `${flagText('compact')}: ${JSON.stringify(compact)} is not a revision`);
-  return {
-    revokeLeases: flags['revoke-lease'].flatMap((text) => text.split(',')).map(readLease),
-    deleteKeys: flags.delete.map((key) => Buffer.from(key)),
-    deletePrefixes: flags['delete-prefix'].map((prefix) => Buffer.from(prefix)),
-    compact: compact === undefined || compact === 'latest' ? compact : Number(compact),
-    disarm: flags.disarm,
-    disableAuth: flags.auth === 'disable',
-    password:
-      user === undefined ? undefined : { user, password: await readPassword(`New password of ${user}: `) },
-  };
-}
-
-function readLease(text: string): bigint | 'expired' {
-  if (text === 'expired') return text;
-  if (/^[0-9a-f]{1,16}$/i.test(text)) return BigInt.asIntN(64, BigInt(`0x${text}`));
-  throw new UsageError('usage', `${flagText('revoke-lease')}: ${JSON.stringify(text)} is not a hex id`);
+async function readChanges({ flags }: EditCall): Promise<EditChanges> {
+  const { parseChanges } = await import('../../ops/maintenance/edit/change-flags.ts');
+  const changes = parseChanges(flags);
+  const { password: user } = flags;
+  return user === undefined
+    ? changes
+    : { ...changes, password: { user, password: await readPassword(`New password of ${user}: `) } };
 }
 
 function editEntry(report: EditReport): ReportEntry {

@@ -32,6 +32,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
 
 function describeHash({ hash, hashRevision, compactRevision }: HashKVReport): Report {
   return {
+    isLabeled: true,
     entries: [
       [
         { json: 'hash', field: 'Hash', column: 'hash', value: hash },

@@ -29,16 +29,16 @@ export const migrate = defineCommand({
   summary: "Migrate a stopped member's files to another etcd version",
   detail:
     'Changes the storage version as etcdutl does, and checks that the target version can start from the result. The cluster version is stored in the database, the newest .snap file and the WAL, and 3.7 cannot read v2 requests. If there are obstacles, they are reported and nothing is changed, unless --fix-cluster-version is set. In a cluster of several members, it refuses to lower the cluster version, migrate up to 3.7, cancel a downgrade or discard v2 data, even with --force; see docs/recovery/failed-upgrade.md.',
-  operands: { usage: '', min: 0, max: 0, upstream: 'ignore' },
+  operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
   required: ['data-dir', 'target-version'],
   examples: [
-    ['migrate --data-dir /var/lib/etcd --target-version 3.6', 'migrate a stopped member'],
+    ['migrate /var/lib/etcd --target-version 3.6', 'migrate a stopped member'],
     [
-      'migrate --data-dir /var/lib/etcd --target-version 3.5 --fix-cluster-version',
+      'migrate /var/lib/etcd --target-version 3.5 --fix-cluster-version',
       'downgrade the only member of a cluster to 3.5',
     ],
-    ['migrate --data-dir /var/lib/etcd --target-version 3.7 --dry-run', 'list the obstacles to 3.7'],
+    ['migrate /var/lib/etcd --target-version 3.7 --dry-run', 'list the obstacles to 3.7'],
   ],
   run,
 });

@@ -1,6 +1,7 @@
 /** Formats the report of `recover`. */
 import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { restoreCommand } from '../../check/advice.ts';
 import {
   describeAssumption,
@@ -10,23 +11,32 @@ import {
   type RecoverReport,
 } from '../../ops/recover-summary.ts';
 import { affectedJson } from '../../ops/recover.ts';
+import { freeName } from '../../ops/verdict.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { flagText } from '../flags.ts';
-import { labeledLine as line } from '../print/maintenance.ts';
 import type { ReportEntry } from '../print/report.ts';
+import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../print/text.ts';
 
-/** Returns the text report. Its last line is the verdict and the next step. `lost` is the path of the full list. */
-export function recoverText(report: RecoverReport, lost: string | undefined): string {
+interface RecoverTextOptions {
+  /** Path of the full list of losses. */
+  lost: string | undefined;
+  /** The command that has made the report. */
+  command: string;
+  isVerbose: boolean;
+}
+
+/** Returns the text report, from the verdict to the next step. */
+export function recoverText(report: RecoverReport, { lost, command, isVerbose }: RecoverTextOptions): string {
   const { paths, backup, replay, revision, losses } = report;
-  let text = backup ? `recovered ${paths.join(', ')} as ${backup.path}\n` : `plan for ${paths.join(', ')}\n`;
+  let text = wrapped('', describeVerdict(report), 2) + line('inputs', paths.join(', '));
   for (const warning of report.warnings) text += line('warning', warning);
   if (report.until !== undefined) text += line('until', report.until);
   text += line('base', describeBase(report));
   for (const change of report.origin ? describeOrigin(report.origin) : []) text += line('origin', change);
   if (replay && replay.to > replay.from) {
     const requests = Array.from(replay.counts, ([what, count]) => `${count} ${what}`).join(', ');
-    text += line('WAL', `entries ${replay.from + 1} to ${replay.to}: ${requests}`);
+    text += line('WAL', `entries ${replay.from + 1} to ${replay.to}${isVerbose ? `: ${requests}` : ''}`);
   }
   if (report.sources.length === 0) text += line('records', 'none, so the result has no keys');
   for (const [i, { path, by, recordCount }] of report.sources.entries()) {
@@ -45,11 +55,13 @@ export function recoverText(report: RecoverReport, lost: string | undefined): st
     text += line('unknown', report.until === undefined ? `more writes may be missing: ${limit}` : limit);
   for (const group of report.affected) text += groupLines(group, lost);
   if (backup) {
-    text += line('backup', `revision ${revision}, ${humanizeBytes(backup.sizeBytes)}, verified in full`);
-    text += line('SHA-256', Buffer.from(backup.sha256).toString('hex'));
+    text += line(
+      'written',
+      `${backup.path}, revision ${revision}, ${humanizeBytes(backup.sizeBytes)}, verified in full`,
+    );
+    if (isVerbose) text += line('SHA-256', Buffer.from(backup.sha256).toString('hex'));
   }
-  text += line('took', `${(report.tookMs / 1000).toFixed(1)}s`);
-  return `${text}${describeVerdict(report)}; ${nextStep(report)}\n`;
+  return text + (isVerbose ? tookLine(report.tookMs) : '') + nextStep(report, command);
 }
 
 function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {
@@ -57,19 +69,21 @@ function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | un
   for (const { key, rangeEnd, revision, index } of examples) {
     const range = rangeEnd ? `${showBytes(key)} to ${showBytes(rangeEnd)}` : showBytes(key);
     const place = index === undefined ? revision && ` (revision ${revision})` : ` (entry ${index})`;
-    text += line('', `  ${range}${place ?? ''}`);
+    text += dataLine('', `  ${range}${place ?? ''}`);
   }
   const list = lost === undefined ? `${flagText('lost')} FILE lists all` : `all are listed in ${lost}`;
   return count > examples.length ? text + line('', `  and ${count - examples.length} more; ${list}`) : text;
 }
 
-function nextStep(report: RecoverReport): string {
+function nextStep(report: RecoverReport, command: string): string {
   const { backup, verdict, laterPaths, downgradedVersion } = report;
   const version = downgradedVersion ? ` --target-version ${downgradedVersion}` : '';
-  if (lacksOnlyTail(report)) return `run it again with ${flagText('keep-tail')}`;
-  if (backup) return `restore it: ${restoreCommand(backup.path, laterPaths)}${version}`;
-  const write = 'add -o rescued.db to write the backup';
-  return verdict === 'PARTIAL' ? `other members or backups as inputs may fill the gaps; ${write}` : write;
+  const output = `-o ${pathArgument(freeName(report.paths[0]!))}`;
+  if (lacksOnlyTail(report))
+    return stepLines('To apply the last entries too', `${command} ${flagText('keep-tail')} ${output}`);
+  if (backup) return stepLines('To restore it', `${restoreCommand(backup.path, laterPaths)}${version}`);
+  const gaps = verdict === 'PARTIAL' ? 'Other members or backups as inputs may fill the gaps. ' : '';
+  return stepLines(`${gaps}To write the backup`, `${command} ${output}`);
 }
 
 /** Returns the entry for `json`, `table` and `fields`. */

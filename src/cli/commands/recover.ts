@@ -2,8 +2,9 @@
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
-import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
+import { writeVerdicts } from '../print/verdict-colours.ts';
+import { repeatCommand } from '../repeat.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { readUntil } from '../until.ts';
 
@@ -20,6 +21,7 @@ const FLAGS = {
   newest: SHARED_FLAGS.newest,
   'wal-dir': SHARED_FLAGS['wal-dir'],
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
+  verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
 export const recover = defineCommand({
@@ -54,7 +56,9 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { recover: recoverInputs } = await import('../../ops/recover.ts');
   const { recoverEntry, recoverText } = await import('./recover-printer.ts');
   const report = await recoverInputs(operands, options, await call.context());
-  if (formatOf(call) === 'simple') writeReport(recoverText(report, flags.lost));
+  const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost']);
+  if (formatOf(call) === 'simple')
+    writeVerdicts(call, recoverText(report, { lost: flags.lost, command, isVerbose: flags.verbose }));
   else print({ entries: [recoverEntry(report)] });
   return report.verdict === 'PARTIAL' ? 'damage' : 'good';
 }

@@ -5,8 +5,8 @@ import { worstOutcome } from '../../check/outcome.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
-import { writeReport } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
+import { writeVerdicts } from '../print/verdict-colours.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 const FLAGS = {
@@ -62,7 +62,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   if (formatOf(call) === 'simple') {
     const lines = inputs.map(({ path, verdict }) => `${path}: ${verdict}`);
     lines.push(`wrote ${output} (${humanizeBytes(sizeBytes)})`);
-    writeReport(`${lines.map(escapeControls).join('\n')}\n`);
+    writeVerdicts(call, `${lines.map(escapeControls).join('\n')}\n`);
   } else {
     const entries = inputs.map(({ path, verdict, damageCount }) => [
       { json: 'path', field: 'Path', column: 'path', value: path },

@@ -1,9 +1,9 @@
 /** The `serve` command. */
+import { VERSION } from '../../ops/version.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { writeOut } from '../output.ts';
 import { SERVE_FLAGS } from '../../host/settings/flags.ts';
-import { VERSION } from '../version.ts';
 import { printVersion } from './version.ts';
 
 export const serve = defineCommand({
@@ -11,7 +11,7 @@ export const serve = defineCommand({
   summary: "Serve etcd's v3 API from a data directory or a read-only backup",
   detail:
     "Runs a single member on a data directory that stays compatible with etcd. Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file. Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged. --snapshot serves a backup, database or data directory without writing to it; an argument means the same.",
-  operands: { usage: '[backup]', min: 0, max: 1, flag: 'snapshot', upstream: 'own' },
+  operands: { usage: '[backup]', min: 0, max: 1, flags: ['snapshot'], upstream: 'own' },
   flags: SERVE_FLAGS,
   hasGoFlags: true,
   examples: [
@@ -31,12 +31,12 @@ async function run(call: CommandCall): Promise<void> {
 }
 
 /** Prints the version. As in etcd, variables and the configuration file are not read. */
-async function printServerVersion({ given, style }: CommandCall): Promise<void> {
+async function printServerVersion({ given, style, flags: values }: CommandCall): Promise<void> {
   const { collectSettings } = await import('../serve/settings.ts');
   const { emulatedVersion } = await import('../serve/config.ts');
   const flags = new Map([...given].filter(([name]) => name === 'emulate'));
   const shapes = emulatedVersion(collectSettings({ flags, environment: {} }).settings) ?? style.shapes;
-  if (!style.isEtcd) return await printVersion({ style: { ...style, shapes } });
+  if (!style.isEtcd) return await printVersion({ flags: values, style: { ...style, shapes } });
   const lines = [
     `etcd Version: ${TRAITS[shapes].release}`,
     `Git SHA: Not provided (etcdkit ${VERSION})`,

@@ -1,8 +1,8 @@
 /** The `version` command. */
+import { VERSION } from '../../ops/version.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { writeOut } from '../output.ts';
-import { VERSION } from '../version.ts';
 
 export const version = defineCommand({
   name: 'version',
@@ -13,7 +13,9 @@ export const version = defineCommand({
   run: printVersion,
 });
 
-export async function printVersion({ style }: Pick<CommandCall, 'style'>): Promise<void> {
+export async function printVersion({ style, flags }: Pick<CommandCall, 'style' | 'flags'>): Promise<void> {
   const own = style.compat ? TRAITS[style.compat].release : VERSION;
-  writeOut(`${style.program} version: ${own}\nAPI version: ${style.shapes}\n`);
+  if (!style.compat && flags['write-out'] === 'json')
+    writeOut(`${JSON.stringify({ version: own, apiVersion: style.shapes })}\n`);
+  else writeOut(`${style.program} version: ${own}\nAPI version: ${style.shapes}\n`);
 }

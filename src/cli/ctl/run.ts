@@ -53,7 +53,7 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
     checkCtlOperands(command.operands, args.operands);
     return (await runWithClient(command, args, invocation, program)) ?? CTL_EXIT.good;
   } catch (error) {
-    writeError(describeError(reworded(error), styleOf(undefined), isDebug));
+    writeError(describeError(reworded(error), styleOf(undefined), { isVerbose: isDebug, isWrapped: false }));
     if (error instanceof UsageError && !error.hint)
       writeError(`  hint: run ${program} ${flagText('help')}\n`);
     if (error instanceof CtlError) return error.exitCode;

@@ -6,12 +6,7 @@ import type { EditReport } from '../../ops/maintenance/edit.ts';
 import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
 import { keyText } from './key-text.ts';
 import type { Item } from './report.ts';
-
-const LABEL_WIDTH = 11;
-/** Formats an indented line of a report. */
-export const labeledLine = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
-const took = ({ tookMs }: { tookMs: number }): string =>
-  labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`);
+import { dataLine, labeledLine, stepLines, tookLine } from './text.ts';
 
 /** Returns an item with the size in bytes and a human-readable cell. */
 export const sizeItem = (bytes: number): Item => ({ value: bytes, cell: humanizeBytes(bytes) });
@@ -25,7 +20,7 @@ export function convertText(report: ConvertReport): string {
       'holds',
       `${recordCount} records, hashKV ${hashKv.hash} at revision ${hashKv.hashRevision}, as before`,
     ) +
-    took(report)
+    tookLine(report.tookMs)
   );
 }
 
@@ -41,7 +36,7 @@ export function defragText(report: DefragReport): string {
     labeledLine('size', `${sizes}, ${humanizeBytes(freed)} less`) +
     (isDryRun ? labeledLine('space', room) : '') +
     (isDryRun && historyBytes ? labeledLine('history', compaction) : '') +
-    took(report)
+    tookLine(report.tookMs)
   );
 }
 
@@ -50,19 +45,16 @@ export function editText(report: EditReport): string {
   const unlisted = report.deletedCount - deletedKeys.length;
   const deleted = [...deletedKeys.map(keyText), ...(unlisted > 0 ? [`and ${unlisted} more`] : [])];
   return (
-    `${report.isDryRun ? `would edit ${path}; nothing was written` : `edited ${path} as ${output}`}
-` +
+    `${report.isDryRun ? `would edit ${path}; nothing was written` : `edited ${path} as ${output}`}\n` +
     report.changes.map((change) => labeledLine('change', change)).join('') +
-    deleted.map((key, i) => labeledLine(i === 0 ? 'deleted' : '', key)).join('') +
+    deleted.map((key, i) => dataLine(i === 0 ? 'deleted' : '', key)).join('') +
     labeledLine('size', `${humanizeBytes(report.sizeBeforeBytes)} → ${humanizeBytes(report.sizeBytes)}`) +
     labeledLine('result', `entry ${appliedIndex}, revision ${revision}, hashKV ${hashKv}`) +
     report.notes.map((note) => labeledLine('note', note)).join('') +
-    took(report) +
+    tookLine(report.tookMs) +
     (next === undefined
       ? ''
-      : `The result starts a new history. Stop all members, and restore them:
-  ${next}
-`)
+      : stepLines('The result starts a new history. Stop all members, and restore them', next))
   );
 }
 
@@ -75,6 +67,6 @@ export function migrateText(report: MigrateReport): string {
     fixes.map((fix) => labeledLine('fix', fix)).join('') +
     remaining.map((obstacle) => labeledLine('WARNING', `etcd ${to} will not start: ${obstacle}`)).join('') +
     notes.map((note) => labeledLine('note', note)).join('') +
-    took(report)
+    tookLine(report.tookMs)
   );
 }

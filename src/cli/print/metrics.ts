@@ -13,17 +13,13 @@ export const METRICS_FLAGS = {
 
 /** Returns the output format. Throws `usage` if other flags contradict it. */
 export function formatOrMetrics(
-  call: Pick<CommandCall, 'flags' | 'style'> & { flags: { json: boolean; output?: string | undefined } },
+  call: Pick<CommandCall, 'flags' | 'style'> & { flags: { output?: string | undefined } },
 ): Format | 'prometheus' {
-  const { json, output, 'write-out': name } = call.flags;
+  const { output, 'write-out': name } = call.flags;
   const metrics = `${flagText('write-out')} prometheus`;
-  if (name === 'prometheus') {
-    if (json) throw new UsageError('usage', `${flagText('json')} cannot be combined with ${metrics}`);
-    return name;
-  }
+  if (name === 'prometheus') return name;
   if (output !== undefined) throw new UsageError('usage', `${flagText('output')} requires ${metrics}`);
-  const format = formatOf(call);
-  return json ? 'json' : format;
+  return formatOf(call);
 }
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];

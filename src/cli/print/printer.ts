@@ -9,7 +9,7 @@ import { terminalOf } from '../terminal.ts';
 import { printFields } from './fields.ts';
 import { printJson, printJsonLines } from './json.ts';
 import type { Report } from './report.ts';
-import { printSimple } from './simple.ts';
+import { printLabeled, printSimple } from './simple.ts';
 import { printTable } from './table.ts';
 
 export type Format = (typeof GLOBAL_FLAGS)['write-out']['words'][number];
@@ -17,7 +17,7 @@ export type Format = (typeof GLOBAL_FLAGS)['write-out']['words'][number];
 export type Printer = (report: Report) => void;
 
 const FORMATS: Record<Format, (report: Report, style: Style, width?: number) => string> = {
-  simple: printSimple,
+  simple: (report, style) => (report.isLabeled && !style.compat ? printLabeled : printSimple)(report),
   table: (report, style, width) => printTable(report, style.shapes, width),
   json: printJson,
   fields: printFields,

@@ -30,6 +30,8 @@ export interface Report {
   entries: readonly ReportEntry[];
   /** Whether `json` prints an array even for a single entry. */
   isList?: boolean;
+  /** Whether `simple` names each value, unless it matches etcdutl. */
+  isLabeled?: boolean;
 }
 
 /** Formats a value like Go's `fmt.Sprint`. */

@@ -9,3 +9,10 @@ export function printSimple(report: Report): string {
   }
   return text;
 }
+
+/** Prints each value on its own line, after its heading. */
+export function printLabeled(report: Report): string {
+  const items = report.entries.flat().filter((item) => item.column !== undefined);
+  const width = Math.max(...items.map(({ column }) => column!.length));
+  return items.map((item) => `${item.column!.padEnd(width)}  ${cellText(item) || 'unknown'}\n`).join('');
+}

@@ -1,75 +1,155 @@
-/** Formats a verify report: findings, checked layers and the verdict. */
-import { basename, relative } from 'node:path';
-import { escapeControls } from '../../bytes/text/go-text.ts';
-import { plural, withCommas } from '../../bytes/text/humanize.ts';
-import { adviceText } from '../../check/advice.ts';
-import { type ClusterMatch, type LayerReport, type VerifyReport } from '../../check/report.ts';
-import { describeWhere, type Finding, labelWhere } from '../../errors.ts';
+/** Formats a verify report: the verdict, the input, the damage and the next step. */
+import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
+import { adviceParts, adviceText } from '../../check/advice.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
+import type { ClusterMatch, Layer, LayerReport, VerifyReport } from '../../check/report.ts';
+import { describeVerifyVerdict } from '../../check/verdict-text.ts';
+import { describeCode } from '../../errors.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { hintLines } from '../exit.ts';
-import type { ReportEntry, ReportValue } from './report.ts';
+import { flagText } from '../flags.ts';
+import { findingJson, findingLines, groupFindings } from './findings.ts';
+import type { ReportEntry } from './report.ts';
+import { labeledLine, splitCommand, stepLines, wrapped } from './text.ts';
 
-const LABEL_WIDTH = 9;
-/** Formats an indented, labelled line of a report. */
-export const reportLine = (label: string, text: string): string =>
-  `  ${label.padEnd(LABEL_WIDTH)}${escapeControls(text)}\n`;
+/** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
+const LINES_MAX = 12;
+const LAYER_NAMES: Readonly<Record<Layer, string>> = {
+  file: 'SHA-256',
+  pages: 'pages',
+  content: 'history',
+  schema: 'schema',
+  log: 'WAL',
+};
 
-export function verifyHeader(path: string): string {
-  return `${escapeControls(path)}\n`;
+const lineCount = (text: string): number => text.split('\n').length - 1;
+
+/** Returns the text report. With `isVerbose`, it has every finding with its code, and the account of all bytes. */
+export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boolean }): string {
+  const { path, origin, cluster } = report;
+  const isRead = report.kind !== 'unknown' && report.totalBytes > 0;
+  const head = [
+    wrapped('', `${path}: ${describeVerifyVerdict(report)}`, 2),
+    isRead ? summaryLine(report) : '',
+    origin ? labeledLine('origin', describeOrigin(origin).join('; ')) : '',
+    cluster ? labeledLine('cluster', describeCluster(cluster)) : '',
+  ].join('');
+  const next = nextLines(report);
+  if (isVerbose) return head + everyFinding(report) + (isRead ? accountLines(report) : '') + next;
+  if (report.findings.some(countsAsDamage))
+    return head + damageLines(report, LINES_MAX - lineCount(head + next)) + next;
+  return head + (isRead ? checkedLines(report) + startLines(report) : '') + noteLines(report) + next;
 }
 
-/** Formats one finding with its location and hint. */
-export function findingLines(finding: Finding, path: string): string {
-  const { severity, code, message, where, hint } = finding;
-  const { file, ...inFile } = where;
-  const within = file === undefined ? '' : withinPath(file, path, message);
-  const place = describeWhere(within === '' ? inFile : { ...inFile, file: within });
-  const lines = reportLine(severity.toUpperCase(), `${code}: ${message}${place ? ` [${place}]` : ''}`);
-  const hints = hintLines(hint).map((line) => reportLine('', line));
-  return lines + hints.join('');
+function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): string {
+  const { clusterVersion, members, memberId, keys, revision } = facts;
+  const version = clusterVersion ?? facts.storageVersion;
+  const isFile = kind === 'backup' || kind === 'database';
+  const parts = [
+    memberId !== undefined && `${facts.memberName ?? memberId}${members ? ` of ${members}` : ''}`,
+    version && `etcd ${version.replace(/^(\d+\.\d+)\.\d+$/, '$1')}`,
+    memberId === undefined && members && plural(members, 'member'),
+    keys !== undefined && plural(keys, 'key'),
+    kind !== 'log directory' && `revision ${revision ?? 'unknown'}`,
+    humanizeBytes(totalBytes),
+  ];
+  // A backup that was cut off looks like a database.
+  const isCut = findings.some(({ code }) => code === 'backup.size');
+  const label = kind === 'log directory' ? 'WAL' : !isFile ? 'member' : isCut ? 'file' : kind;
+  return labeledLine(label, parts.filter(Boolean).join(', '));
 }
 
-/**
- * Returns the name of `file` relative to the input. The name is omitted if the report's header or the finding's message
- * already contains it.
- */
-function withinPath(file: string, path: string, message: string): string {
-  if (message.includes(basename(file))) return '';
-  const inside = relative(path, file);
-  return inside.startsWith('..') ? file : inside;
+function checkedLines(report: VerifyReport): string {
+  const { kind, layers } = report;
+  const hasLayer = (layer: Layer): boolean =>
+    layer === 'file' ? kind === 'backup' : layer !== 'log' || (kind !== 'backup' && kind !== 'database');
+  const namesOf = (isChecked: boolean): string =>
+    layers
+      .filter(({ layer, status }) => hasLayer(layer) && (status === 'checked') === isChecked)
+      .map(({ layer }) => LAYER_NAMES[layer])
+      .join(', ');
+  const rest = namesOf(false) && `; not checked: ${namesOf(false)}`;
+  return labeledLine('checked', `${namesOf(true) || 'size'}${rest}`) + uncoveredLine(report);
 }
 
-/** Returns the summary that follows the findings. */
-export function verifySummary(report: VerifyReport, shownFindings: number): string {
-  const { layers, bytes, totalBytes, verdict, next } = report;
-  const count = layers.reduce((sum, layer) => sum + layer.fatal + layer.lossy + layer.notes, 0);
-  let text = '';
-  if (count > shownFindings)
-    text += reportLine('…', `and ${withCommas(count - shownFindings)} more; -w json has the first 1,000`);
-  if (report.kind !== 'unknown' && totalBytes > 0) {
-    text += reportLine('is', describeContent(report));
-    for (const line of report.origin ? describeOrigin(report.origin) : []) text += reportLine('origin', line);
-    text += reportLine('layers', layers.map(describeLayer).join(' · '));
-    const parts = bytes.map(
-      ({ what, bytes: size, status }) =>
-        `${what} ${withCommas(size)}${status === 'skipped' ? ' (skipped)' : ''}`,
-    );
-    text += reportLine('bytes', `${parts.join(' + ')} = ${withCommas(totalBytes)}`);
-    text += comparedLine(report) + uncoveredLine(report);
-    for (const { version, from, obstacle } of report.starts) {
-      text += reportLine(
+function startLines({ starts }: VerifyReport): string {
+  const [able, unable] = [true, false].map((canStart) =>
+    starts
+      .filter(({ obstacle }) => (obstacle === undefined) === canStart)
+      .map(({ version }) => version)
+      .join(', '),
+  );
+  if (able) return labeledLine('starts', `with etcd ${able}${unable && `; not with ${unable}`}`);
+  return unable ? labeledLine('obstacle', starts.at(-1)!.obstacle!) : '';
+}
+
+/** A directory gets one line for each kind of note. A backup gets one in all, so that a nightly check stays short. */
+function noteLines({ findings, path, kind }: VerifyReport): string {
+  const lines = groupFindings(findings, path).map(({ text }) => labeledLine('note', text));
+  if (kind !== 'backup' || lineCount(lines.join('')) <= 1) return lines.join('');
+  const short = labeledLine('note', `${describeCode(findings[0]!.code)} (see ${flagText('verbose')})`);
+  const count = labeledLine('notes', `${findings.length}; see ${flagText('verbose')}`);
+  return lines.length === 1 && lineCount(short) === 1 ? short : count;
+}
+
+function damageLines({ findings, path, verdict, damageCount }: VerifyReport, linesMax: number): string {
+  const damage = findings.filter(countsAsDamage);
+  const label = verdict === 'DAMAGED' ? 'damage' : 'cause';
+  let [text, restCount] = ['', damageCount];
+  for (const group of groupFindings(damage, path)) {
+    const line = labeledLine(text === '' ? label : '', group.text);
+    if (text !== '' && lineCount(text + line) + Number(group.count < restCount) > linesMax) break;
+    text += line;
+    restCount -= group.count;
+  }
+  return restCount > 0
+    ? text + labeledLine('', `and ${plural(restCount, 'more finding')}; see ${flagText('verbose')}`)
+    : text;
+}
+
+/** Returns each step as a sentence, with its command below it. */
+function nextLines({ next }: VerifyReport): string {
+  const parts = adviceParts(next);
+  const trimmed = (words: string): string => words.replace(/^; |: $/g, '').replace(' && ', 'then run');
+  return parts
+    .flatMap((part, at) => {
+      if (typeof part !== 'string') return [];
+      const following = parts[at + 1];
+      if (typeof following === 'object') return stepLines(trimmed(part), following.command);
+      return part.split('\n').map((line) => {
+        if (line.startsWith(' ')) return `${line}\n`;
+        const { words, command } = splitCommand(line);
+        return stepLines(trimmed(words).replace(/:$/, '') || 'next, run', command);
+      });
+    })
+    .join('');
+}
+
+function everyFinding({ findings, layers, path }: VerifyReport): string {
+  const restCount =
+    layers.reduce((sum, layer) => sum + layer.fatal + layer.lossy + layer.notes, 0) - findings.length;
+  const lines = findings.map((finding) => findingLines(finding, path));
+  return lines.join('') + (restCount > 0 ? labeledLine('', `and ${withCommas(restCount)} more`) : '');
+}
+
+function accountLines(report: VerifyReport): string {
+  const { layers, bytes, totalBytes, starts } = report;
+  const parts = bytes.map(
+    ({ what, bytes: size, status }) =>
+      `${what} ${withCommas(size)}${status === 'skipped' ? ' (skipped)' : ''}`,
+  );
+  return [
+    labeledLine('content', describeContent(report)),
+    labeledLine('layers', layers.map(describeLayer).join(' · ')),
+    labeledLine('bytes', `${parts.join(' + ')} = ${withCommas(totalBytes)}`),
+    comparedLine(report),
+    uncoveredLine(report),
+    ...starts.map(({ version, from, obstacle }) =>
+      labeledLine(
         `etcd ${version}`,
         obstacle === undefined ? `can start, from ${from}` : `cannot start: ${obstacle}`,
-      );
-    }
-  }
-  if (report.cluster) text += reportLine('cluster', describeCluster(report.cluster));
-  const damage =
-    verdict === 'DAMAGED'
-      ? ` (${withCommas(report.damageCount)} finding${report.damageCount === 1 ? '' : 's'})`
-      : '';
-  const alarms = report.facts.alarms?.map((name) => `, alarm ${name} is active`).join('') ?? '';
-  return `${text}${verdict}${damage}${alarms}: ${adviceText(next)}\n`;
+      ),
+    ),
+  ].join('');
 }
 
 function describeCluster({
@@ -88,7 +168,7 @@ function comparedLine({ facts }: VerifyReport): string {
   const { revisionsCompared: compared, revisionsAboveCompaction: total, keysCompared } = facts;
   if (compared === undefined) return '';
   const revisions = `${withCommas(compared)} of ${withCommas(total!)} revisions above the last compaction`;
-  return reportLine(
+  return labeledLine(
     'compared',
     `with the WAL: ${revisions}${keysCompared === 'all' ? ', and all live keys' : ''}`,
   );
@@ -99,7 +179,7 @@ function uncoveredLine({
   damageCount,
 }: VerifyReport): string {
   if (count === 0 || damageCount > 0) return '';
-  return reportLine('values', `no checksum covers ${withCommas(count)} of ${plural(keys, 'live value')}`);
+  return labeledLine('values', `no checksum covers ${withCommas(count)} of ${plural(keys, 'live value')}`);
 }
 
 function describeContent({ kind, facts, layers, findings }: VerifyReport): string {
@@ -152,11 +232,6 @@ export function verifyEntry({
     ...(cluster ? [{ field: 'Cluster', column: 'cluster', value: describeCluster(cluster) }] : []),
     { field: 'Next', column: 'next', value: adviceText(next) },
   ];
-}
-
-/** Returns a finding as JSON has it. */
-export function findingJson(finding: Finding): ReportValue {
-  return { ...finding, affects: undefined, where: labelWhere(finding.where) };
 }
 
 /** Returns the report as JSON has it. JSON names the alarms in `facts`. */

@@ -3,13 +3,13 @@ import { realDisk } from '../../bytes/disk/disk.ts';
 import { advised } from '../../check/advice.ts';
 import { UsageError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
+import { VERSION } from '../../ops/version.ts';
 import type { RunningServer, ServerConfig, StartServer } from '../../server/config.ts';
 import type { ServerLog } from '../../server/log.ts';
 import { type CommandCall } from '../command.ts';
 import { endNow, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../flags.ts';
 import { inputAccessOf } from '../input-access.ts';
-import { VERSION } from '../version.ts';
 import { configOf, logSettings } from './config.ts';
 import { defaultHost } from './default-host.ts';
 import { serverLog } from './log.ts';
@@ -18,7 +18,8 @@ import { collectSettings } from './settings.ts';
 
 /** Runs a server until a signal stops it. Throws if the server fails to start or fails later. */
 export async function serveWith(start: StartServer, call: CommandCall): Promise<void> {
-  if (call.given.has('write-out'))
+  // The log is JSON by default, so --json changes nothing.
+  if (call.given.has('write-out') && !call.flags.json)
     throw new UsageError('usage', `serve prints no report and does not accept ${flagText('write-out')}`);
   const { settings, notes } = collectSettings({ flags: call.given, environment: call.environment });
   const log = serverLog(logSettings(settings));

@@ -252,7 +252,9 @@ class Merge {
   /** Applies the deltas up to the limit or the first gap. Another delta can stand in for a damaged one. */
   async #applyDeltas(full: GardenerFile, history: DeltaHistory): Promise<void> {
     const { checksAllDeltas, until } = this.#job;
-    const progress = this.#context.progress?.(`reading the deltas in ${this.#job.folder}`);
+    const progress = this.#context.progress?.(`reading the deltas in ${this.#job.folder}`, {
+      isPreparation: true,
+    });
     const problems: Array<{ finding: Finding; delta: GardenerFile }> = [];
     const used = deltasAfter(full, history, this.#files);
     const deltas = [...new Set([...used, ...this.#files.deltas])];

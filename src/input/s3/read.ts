@@ -137,7 +137,10 @@ export async function* readObject(
 ): AsyncGenerator<Uint8Array> {
   const { signal } = context;
   const { timeoutMs } = await connectToS3(context);
-  const pacer = new Pacer({ signal, progress: context.progress?.(`downloading ${url}`) });
+  const pacer = new Pacer({
+    signal,
+    progress: context.progress?.(`downloading ${url}`, { isPreparation: true }),
+  });
   let first: Download | undefined;
   let doneBytes = 0;
   for (let attempt = 1; ; attempt++) {

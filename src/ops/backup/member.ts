@@ -140,7 +140,7 @@ export async function chooseMembers(
   const { ranked, rivals, confirmed } = await rankByAgreement(server, members, signal);
   for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
-  const hint = 'compare all members with etcdkit ctl endpoint hashkv --cluster';
+  const hint = 'compare all members: etcdkit ctl endpoint hashkv --cluster';
   if (rivals.length === 0 && confirmed.length > 0) return { members: confirmed, errors };
   if (rivals.length === 0) {
     const unknown = `the hash of ${ranked[0]!.endpoint} could not be compared with that of another member, so nothing was pruned`;

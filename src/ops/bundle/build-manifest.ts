@@ -233,7 +233,7 @@ function damageOf(
   if (first && !acceptsDamage) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
-    const all = canVerify ? `etcdkit snapshot verify ${pathArgument(name)} tells all; ` : '';
+    const all = canVerify ? `to see all damage: etcdkit verify ${pathArgument(name)}\n` : '';
     throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
       where: first.where,
       hint: `${all}with --accept-damage it is bundled as it is`,

@@ -77,6 +77,7 @@ export interface CreateReport {
 /** Creates a bundle without modifying the input. An output file appears only when it is complete. */
 export async function createBundle(options: CreateOptions, context: Context): Promise<CreateReport> {
   const [path, ...more] = options.paths;
+  context.expectPhases?.(options.server ? 3 : 2);
   if ('file' in options.to) {
     assertAbsent(options.to.file);
     assertOutside(options.to.file, ...options.paths);

@@ -42,6 +42,7 @@ export interface MemberDivergence {
 
 /** Compares data directories, databases and backups. Throws if an input is missing or changes while it is read. */
 export async function compareMembers(paths: readonly string[], context: Context): Promise<CompareReport> {
+  context.expectPhases?.(2 * paths.length);
   // All inputs stay open, because each is read more than once.
   using inputs = disposableList<OpenedInput>();
   try {

@@ -82,7 +82,7 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
   const input = inputOf(opened);
   if (input.engine.name === to && packedEngine === undefined)
     throw new UsageError('usage', `${path} already uses the ${to} engine`, {
-      hint: `etcdkit defrag ${pathArgument(path)} -o ${pathArgument(output)} rewrites it`,
+      hint: `to rewrite it: etcdkit defrag ${pathArgument(path)} -o ${pathArgument(output)}`,
     });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('converting') });
   try {

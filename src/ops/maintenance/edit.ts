@@ -116,6 +116,7 @@ export async function editDatabase(
   options: OfflineEditOptions,
   context: Context,
 ): Promise<EditReport> {
+  context.expectPhases?.(3);
   const file = editOutputOf(path, options, context);
   using input = await openInput(path, options, context);
   input.assertSound();

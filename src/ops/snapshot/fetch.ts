@@ -48,6 +48,7 @@ export interface FetchReport {
 export async function fetchSnapshot(options: FetchOptions, context: Context): Promise<FetchReport> {
   const began = performance.now();
   const { endpoint, output } = options;
+  context.expectPhases?.(2);
   const file = new OutputFile(output, { canReplace: options.canReplace }, context);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('fetching') });
   const saved = await file.write(async (staged) => {
@@ -89,7 +90,7 @@ function keepFailed(
   disk.syncDirectory(dirname(kept));
   return new (isUnchecked ? ToolError : CorruptError)(error.code, `${error.message}; it is kept as ${kept}`, {
     where: { ...error.where, file: kept },
-    hint: `etcdkit snapshot verify ${pathArgument(kept)}`,
+    hint: `etcdkit verify ${pathArgument(kept)}`,
     cause: error,
   });
 }

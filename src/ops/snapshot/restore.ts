@@ -177,6 +177,7 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
 }
 
 async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+  input.context.expectPhases?.(4);
   const { target } = options;
   const firstTarget = firstTargetOf(target);
   using recovered = await recoverTemporaryBackup(input, { ...options, target: firstTarget });

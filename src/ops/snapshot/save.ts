@@ -58,6 +58,7 @@ export interface SaveReport
  * the verdict of the audit is PARTIAL, unless `acceptsLoss` is set.
  */
 export async function saveSnapshot(options: SaveOptions, context: Context): Promise<SaveReport> {
+  context.expectPhases?.(3);
   using input = await openInput(options.dataDir, options, context);
   input.assertSound();
   return await input.withDisplayPaths(saveOpened(input, options));

@@ -147,6 +147,6 @@ function integrityError(database: Database, errors: Finding[], count: number): C
   return new CorruptError(first.code, `the database is damaged: ${first.message}${more}`, {
     where: first.where,
     upstream: `snapshot file integrity check failed. ${count} errors found.\n${lines.join('\n')}`,
-    hint: `etcdkit snapshot verify ${pathArgument(database.path)}`,
+    hint: `etcdkit verify ${pathArgument(database.path)}`,
   });
 }

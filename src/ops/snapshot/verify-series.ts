@@ -9,15 +9,15 @@ import {
   noBackupError,
 } from '../../input/backup-list.ts';
 import type { Context } from '../../input/context.ts';
-import { type LayerFindingSink, unreadableReport } from '../verdict.ts';
+import { unreadableReport } from '../verdict.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
 import type { VerifySnapshotOptions } from './verify.ts';
 
 interface SeriesOptions {
   maxAgeMs?: number | undefined;
-  verify(backup: ListedBackup, onFinding: LayerFindingSink | undefined): Promise<VerifyReport>;
-  /** Receives the findings and the report of each file while the check runs. */
-  observer?: { begin(path: string): LayerFindingSink; add(report: VerifyReport): void } | undefined;
+  verify(backup: ListedBackup): Promise<VerifyReport>;
+  /** Receives the report of each file while the check runs. */
+  onReport?: ((report: VerifyReport) => void) | undefined;
 }
 
 /** Expands the operands, unless they are commands or WALs. */
@@ -36,23 +36,23 @@ export async function verifySeries(
   options: SeriesOptions,
   context: Context,
 ): Promise<BackupSummary> {
-  const { observer, maxAgeMs } = options;
+  const { onReport, maxAgeMs } = options;
   const checked: CheckedBackup[] = [];
   const skipped = inputs.flatMap((list) => list.skipped);
   const add = (report: VerifyReport, listed?: ListedBackup): void => {
     checked.push(checkedBackup(report, listed));
-    observer?.add(report);
+    onReport?.(report);
   };
+  context.expectPhases?.(inputs.flatMap(({ backups }) => backups).length);
   for (const list of inputs) {
     const countBefore = checked.length;
     for (const backup of list.backups) {
       const { path } = backup;
       if (list.isFolder && (await isRemoved(backup, context)))
         skipped.push({ path, reason: 'removed during the check' });
-      else add(await options.verify(backup, observer?.begin(path)), backup);
+      else add(await options.verify(backup), backup);
     }
-    if (checked.length === countBefore)
-      add(unreadableReport(list.path, list.error ?? noBackupError(list), observer?.begin(list.path)));
+    if (checked.length === countBefore) add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }
   return summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs, skipped });
 }

@@ -183,7 +183,7 @@ export class RecordSet {
 export function differentHistories(a: string, b: string): RefusedError {
   const inputs = dataDirOf(a) === dataDirOf(b) ? [a, b] : [a, b].map(dataDirOf);
   return new RefusedError('agreement.cluster', `${a} and ${b} hold different histories`, {
-    hint: `recover each with its own files: ${inputs.map((path) => recoverCommand(path, undefined)).join(', or ')}`,
+    hint: `recover each with its own files:${inputs.map((path) => `\n  ${recoverCommand(path, undefined)}`).join('')}`,
   });
 }
 

@@ -14,7 +14,7 @@ export function assertEnforceable(users: Users, path: string): void {
         'server.auth',
         `authentication is enabled in ${path}, but ${what} ` +
           `${JSON.stringify(name)} cannot be read, so it cannot be enforced`,
-        { cause, hint: `list the damage with etcdkit snapshot verify ${pathArgument(path)}` },
+        { cause, hint: `list the damage with etcdkit verify ${pathArgument(path)}` },
       );
     }
   };

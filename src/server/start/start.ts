@@ -326,7 +326,7 @@ async function toldByVerify(
   const more = report.damageCount > 1 ? ` (the first of ${report.damageCount} findings)` : '';
   return new CorruptError(first!.code, `${dataDir} is damaged: ${first!.message}${more}`, {
     where: first!.where,
-    hint: `list all findings with etcdkit snapshot verify ${pathArgument(dataDir)}; ${adviceText(report.next)}`,
+    hint: `list all findings with etcdkit verify ${pathArgument(dataDir)}; ${adviceText(report.next)}`,
     cause: error,
   });
 }

@@ -1,4 +1,5 @@
 /** Checks that a file can be read at a requested revision. */
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 
 interface HeldRevisions {
@@ -7,6 +8,8 @@ interface HeldRevisions {
   compactRevision: number;
   /** Flag to name in the hint. Defaults to `--rev`. */
   flag?: string;
+  /** Path of the input, for the command in the hint. */
+  input?: string | undefined;
 }
 
 /**
@@ -15,7 +18,7 @@ interface HeldRevisions {
  */
 export function assertHeldRevision(
   revision: number,
-  { current, compactRevision, flag = '--rev' }: HeldRevisions,
+  { current, compactRevision, flag = '--rev', input = 'STOPPED-MEMBER' }: HeldRevisions,
 ): void {
   if (revision !== 0 && revision < compactRevision) {
     throw new ToolError(
@@ -23,7 +26,7 @@ export function assertHeldRevision(
       `revision ${revision} was compacted: the oldest available is ${compactRevision}`,
       {
         upstream: 'mvcc: required revision has been compacted',
-        hint: `${flag} ${compactRevision} or higher`,
+        hint: `${flag} ${compactRevision} or higher\nto rebuild it from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(input)} --until ${revision} -o earlier.db`,
       },
     );
   }

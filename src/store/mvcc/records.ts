@@ -20,9 +20,10 @@ interface RecordsOptions {
 
 /**
  * A callback that receives a decoded record and its row. The positions in the record are indexes into the row's value.
- * The record and the row are valid only during the call. The callback returns `false` to stop the scan.
+ * The record and the row are valid only during the call. The callback returns `false` to stop the scan, and a
+ * promise to pause it.
  */
-export type TakeRecord = (record: RecordView, row: Pair) => boolean | void;
+export type TakeRecord = (record: RecordView, row: Pair) => boolean | void | Promise<boolean>;
 
 /** Calls `take` for each record. The bounds of `range` are revision keys; see `encodeRevision`. */
 export async function eachRecord(
@@ -41,7 +42,10 @@ export async function eachRecord(
       if (!report) throw error;
       const lost = record.decodeRevision(key, 0, key.length) ? 'a revision' : `revision ${record.main}`;
       report({ ...findingOf(error), message: `${problem}; ${lost} is lost: ${STALE_KEYS}` });
-    } else if (take(record, row) === false) return;
+    } else {
+      const result = take(record, row);
+      if (typeof result === 'object' ? !(await result) : result === false) return;
+    }
     if (++count % RECORDS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
   }
 }

@@ -21,7 +21,9 @@ import {
 } from '../../../src/bytes/disk/staging.ts';
 import { temporaryPath } from '../../../src/bytes/disk/temporary-name.ts';
 import { ToolError } from '../../../src/errors.ts';
-import { defragment, migrate, plainContext } from '../../../src/index.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { defragment } from '../../../src/ops/maintenance/defrag.ts';
+import { migrate } from '../../../src/ops/maintenance/migrate.ts';
 import { type Fault, faultyDisk, hastyDisk, recordingDisk } from '../../support/faulty-disk.ts';
 import { copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';

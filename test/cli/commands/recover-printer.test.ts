@@ -9,7 +9,10 @@ test('says for a PARTIAL result too why later writes may be missing', async () =
   const report = await recover([fixture('snap/snap-3.6.db')], {}, plainContext());
   const losses = [{ kind: 'values', message: 'a value may be wrong' } as const];
   assert.match(
-    recoverText({ ...report, verdict: 'PARTIAL', losses }, undefined),
+    recoverText(
+      { ...report, verdict: 'PARTIAL', losses },
+      { lost: undefined, command: 'etcdkit recover', isVerbose: false },
+    ),
     /^ {2}unknown +more writes may be missing: the inputs have no WAL$/m,
   );
 });

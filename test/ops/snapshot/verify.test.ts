@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { VerifyReport } from '../../../src/index.ts';
+import type { VerifyReport } from '../../../src/check/report.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import { filesIn, plantMember } from '../../check/directories.ts';

@@ -4,23 +4,20 @@ import { formatId } from '../../../format/ids.ts';
 import type { Manifest } from '../../../input/manifest.ts';
 import type { CreateReport } from '../../../ops/bundle/create.ts';
 import type { ReportEntry } from '../../print/report.ts';
-
-const LABEL_WIDTH = 11;
-
-const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
+import { labeledLine as line, tookLine } from '../../print/text.ts';
 
 /** Returns the text report. `output` names the bundle's destination. */
 export function bundleText(report: CreateReport, output: string): string {
   const { source, manifest, container, sizeBytes, sha256, tookMs } = report;
   let text = `bundled ${source} as ${output}\n`;
-  text += line('is', describeKind(manifest));
+  text += line('content', describeKind(manifest));
   text += line('revision', describeRevision(manifest));
   const isAlone = container === 'db.gz';
   if (manifest.log && !isAlone) {
     const { firstIndex, lastIndex, lastTerm } = manifest.log;
     const applied = manifest.consistentIndex ?? 0;
     const beyond = lastIndex > applied ? `, ${lastIndex - applied} beyond the database` : '';
-    text += line('log', `entries ${firstIndex} to ${lastIndex} of term ${lastTerm}${beyond}`);
+    text += line('WAL', `entries ${firstIndex} to ${lastIndex} of term ${lastTerm}${beyond}`);
   }
   for (const { name, sizeBytes: size, cut } of isAlone ? manifest.parts.slice(0, 1) : manifest.parts) {
     const without = cut ? `; without ${humanizeBytes(cut.sizeBytes)}: ${cut.reason}` : '';
@@ -31,7 +28,7 @@ export function bundleText(report: CreateReport, output: string): string {
   text += line('bundle', humanizeBytes(sizeBytes));
   text += line('note', 'it holds all secrets of the cluster');
   text += line('SHA-256', sha256.toString('hex'));
-  return text + line('took', `${(tookMs / 1000).toFixed(1)}s`);
+  return text + tookLine(tookMs);
 }
 
 function describeKind({ kind, storageVersion, memberName, memberId, clusterId }: Manifest): string {

@@ -2,14 +2,15 @@
 import { UsageError } from '../../../errors.ts';
 import type { Container } from '../../../ops/bundle/create.ts';
 import type { Destination } from '../../../ops/bundle/delivery.ts';
+import { containerOfName } from '../../../ops/bundle/name.ts';
 import { formOf } from '../../../ops/output-name.ts';
+import { VERSION } from '../../../ops/version.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedServer } from '../../connection-flags.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeData, writeError, writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
-import { VERSION } from '../../version.ts';
 import { bundleEntry, bundleText } from './create-printer.ts';
 
 const FLAGS = {
@@ -97,13 +98,6 @@ function timeOf(epoch: string | undefined): Date {
   throw new UsageError('usage', `SOURCE_DATE_EPOCH is not a number of seconds: ${JSON.stringify(epoch)}`);
 }
 
-const CONTAINERS: readonly (readonly [ending: string, container: Container])[] = [
-  ['.tar.gz', 'tar.gz'],
-  ['.tgz', 'tar.gz'],
-  ['.tar', 'tar'],
-  ['.db.gz', 'db.gz'],
-];
-
 function targetOf({ flags }: CreateCall): { to: Destination; container: Container } {
   const { output, 'to-command': command } = flags;
   if ((output === undefined) === (command === undefined)) {
@@ -114,8 +108,5 @@ function targetOf({ flags }: CreateCall): { to: Destination; container: Containe
   }
   if (command !== undefined) return { to: { command }, container: 'tar.gz' };
   if (formOf(output!) === 'stdout') return { to: { write: writeData }, container: 'tar.gz' };
-  const container = CONTAINERS.find(([ending]) => output!.endsWith(ending))?.[1];
-  if (container !== undefined) return { to: { file: output! }, container };
-  const endings = CONTAINERS.map(([ending]) => ending).join(', ');
-  throw new UsageError('usage', `${output} has an unknown extension: use one of ${endings}`);
+  return { to: { file: output! }, container: containerOfName(output!) };
 }

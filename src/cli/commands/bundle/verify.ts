@@ -25,7 +25,7 @@ const FLAGS = {
   },
   'max-entries': { kind: 'integer', min: 1, text: 'Reject archives with more entries (default: 20,000)' },
   'wal-dir': SHARED_FLAGS['wal-dir'],
-  json: SHARED_FLAGS.json,
+  verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
 type VerifyCall = CommandCall<typeof FLAGS>;

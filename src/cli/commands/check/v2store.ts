@@ -17,15 +17,12 @@ export const v2store = defineCommand({
   summary: 'Check for v2 API data, which prevents etcd 3.6 from starting',
   detail:
     'Reads the .snap file that etcd 3.5 starts from, and the WAL after it. Exits with 1 if there is v2 data.',
-  operands: { usage: '', min: 0, max: 0, upstream: 'ignore' },
+  operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
   required: ['data-dir'],
   examples: [
-    ['check v2store --data-dir /var/lib/etcd', 'check a stopped member before an upgrade from 3.5'],
-    [
-      'check v2store --data-dir /var/lib/etcd --wal-dir /wal',
-      'check a member whose WAL is on a separate disk',
-    ],
+    ['check v2store /var/lib/etcd', 'check a stopped member before an upgrade from 3.5'],
+    ['check v2store /var/lib/etcd --wal-dir /wal', 'check a member whose WAL is on a separate disk'],
   ],
   run,
 });

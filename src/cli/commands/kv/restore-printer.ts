@@ -5,8 +5,8 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../../ops/cluster/restore-keys.ts';
 import type { KeyAction, KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { flagText } from '../../flags.ts';
-import { labeledLine as line } from '../../print/maintenance.ts';
 import type { ReportEntry } from '../../print/report.ts';
+import { dataLine, labeledLine as line, stepLines, wrapped } from '../../print/text.ts';
 
 type Options = Pick<RestoreKeysOptions, 'server' | 'guard' | 'record' | 'isDryRun'>;
 
@@ -36,13 +36,17 @@ export function previewText(preview: KeysPreview, path: string, { server }: Opti
     same: 'equal in the cluster',
   };
   const endpoints = [server.endpoint, ...(server.fallbacks ?? [])].join(',');
-  let text = `preview of ${path} at revision ${sourceRevision} against ${endpoints} at revision ${clusterRevision}\n`;
+  let text = wrapped(
+    '',
+    `preview of ${path} at revision ${sourceRevision} against ${endpoints} at revision ${clusterRevision}`,
+    2,
+  );
   for (const [action, reason] of Object.entries(reasons) as Array<[KeyAction, string]>) {
     if (counts[action] > 0) text += line(action, `${plural(counts[action], 'key')}, ${reason}`);
     const shown = examples.filter((example) => example.action === action);
-    for (const { key } of shown) text += line('', `  ${showBytes(key)}`);
+    for (const { key } of shown) text += dataLine('', `  ${showBytes(key)}`);
     if (shown.length > 0 && counts[action] > shown.length)
-      text += line('', `  and ${counts[action] - shown.length} more`);
+      text += dataLine('', `  and ${counts[action] - shown.length} more`);
   }
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
@@ -53,12 +57,15 @@ export function previewText(preview: KeysPreview, path: string, { server }: Opti
       'warning',
       `writing ${plural(kubernetesCount, 'Kubernetes object')} directly bypasses the checks of UIDs and owners`,
     ) +
-    line('', `prefer: ${extract}, then kubectl apply -f DIR`)
+    line('', `prefer manifests, for kubectl apply: ${extract}`)
   );
 }
 
 export function dryRunText({ command, notes }: NextRun): string {
-  return ['nothing was written', ...notes, 'To write these keys:', `  ${command}\n`].join('\n');
+  return (
+    ['nothing was written', ...notes].map((note) => wrapped('', note, 2)).join('') +
+    stepLines('To write these keys', command)
+  );
 }
 
 export function restoredKeysText(report: RestoreKeysReport, { record, guard }: Options): string {
@@ -76,7 +83,7 @@ export function restoredKeysText(report: RestoreKeysReport, { record, guard }: O
   for (const [reason, [label, why]] of Object.entries(MISS_REASONS)) {
     const keys = missed.filter((miss) => miss.reason === reason);
     if (keys.length > 0) text += line(label, `${plural(keys.length, 'key')}, ${why}`);
-    for (const { key } of keys) text += line('', `  ${showBytes(key)}`);
+    for (const { key } of keys) text += dataLine('', `  ${showBytes(key)}`);
     if (keys.length > 0 && reason === 'too-large' && guard !== 'any')
       text += line(
         '',
@@ -129,8 +136,8 @@ export function restoredKeysEntry(
 export function keysBesideTable({ preview, missed }: RestoreKeysReport, next: NextRun | undefined): string {
   const kept = preview.examples.filter(({ action }) => action === 'keep');
   return [
-    ...kept.map(({ key }) => line('keep', showBytes(key))),
-    ...missed.map(({ key, reason }) => line(MISS_REASONS[reason][0], showBytes(key))),
+    ...kept.map(({ key }) => dataLine('keep', showBytes(key))),
+    ...missed.map(({ key, reason }) => dataLine(MISS_REASONS[reason][0], showBytes(key))),
     next ? dryRunText(next) : '',
   ].join('');
 }

@@ -4,10 +4,9 @@ import { formatId } from '../../../format/ids.ts';
 import { isObject, type Member } from '../../../format/proto/member-json.ts';
 import { type SnapReport, valuesIn } from '../../../ops/inspect/wal/snap-dump.ts';
 import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import { dataLine, labeledLine as line } from '../../print/text.ts';
 import { confStateJson } from '../../print/wal-records.ts';
 
-const LABEL_WIDTH = 11;
-const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
 const crcText = (crc: number): string => `0x${crc.toString(16).padStart(8, '0')}`;
 
 /** Yields the lines of the text report. */
@@ -26,7 +25,7 @@ export function* snapLines(path: string, { metadata, store, json, ...file }: Sna
     for (const id of store.removedMembers) yield line('removed', formatId(id));
   }
   for (const [at, value] of valuesIn(isObject(json) ? json['Root'] : undefined))
-    yield line('v2 store', value === '' ? at : `${at} = ${value}`);
+    yield dataLine('v2 store', value === '' ? at : `${at} = ${value}`);
 }
 
 function memberText({ id, name, peerUrls, clientUrls, isLearner }: Member): string {

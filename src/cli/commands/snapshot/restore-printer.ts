@@ -1,15 +1,14 @@
 /** Formats the report of `snapshot restore`. */
 import { join } from 'node:path';
-import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { RestoreReport } from '../../../ops/snapshot/restore.ts';
 import { describeOrigin } from '../../../store/schema/origin.ts';
-import { labeledLine as line } from '../../print/maintenance.ts';
 import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import { dataLine, labeledLine as line, tookLine, wrapped } from '../../print/text.ts';
 
 /** Returns the text report. */
-export function restoreText(report: RestoreReport): string {
+export function restoreText(report: RestoreReport, { isVerbose }: { isVerbose: boolean }): string {
   const { members, isDryRun } = report;
   let text = `${isDryRun ? 'would restore' : 'restored'} ${report.path} for etcd ${report.targetVersion}\n`;
   text += line(
@@ -18,23 +17,24 @@ export function restoreText(report: RestoreReport): string {
   );
   for (const { id, name, peerUrls, isLearner, dataDir } of members) {
     const parts = [formatId(id), name, peerUrls.join(','), ...(isLearner ? ['learner'] : [])];
-    text += line('', `${parts.join('  ')}${dataDir === undefined ? '' : ` → ${dataDir}`}`);
+    text += dataLine('', `${parts.join('  ')}${dataDir === undefined ? '' : ` → ${dataDir}`}`);
   }
   for (const { dataDir, walDir } of members) {
     if (dataDir === undefined || walDir === undefined || walDir === join(dataDir, 'member', 'wal')) continue;
-    text += line('log', walDir);
+    text += line('WAL', walDir);
   }
-  text += line('snapshot', describeSnapshot(report));
-  for (const change of report.origin ? describeOrigin(report.origin) : [])
-    text += line('origin', escapeControls(change));
-  text += line('database', describeDatabase(report));
-  text += line('versions', describeVersions(report));
+  text += line('backup', describeSnapshot(report));
+  for (const change of report.origin ? describeOrigin(report.origin) : []) text += line('origin', change);
+  if (isVerbose || isDryRun) text += line('database', describeDatabase(report));
+  const isMigrated =
+    report.snapshotVersion !== report.targetVersion || report.clusterVersionBefore !== report.clusterVersion;
+  if (isVerbose || isMigrated) text += line('versions', describeVersions(report));
   if (report.bump)
     text += line(
       'revision',
       `${report.bump.revision} + ${report.bump.amount} = ${report.bump.newRevision}, marked compacted`,
     );
-  text += line('trimmed', describeTrimmed(report));
+  if (isVerbose) text += line('trimmed', describeTrimmed(report));
   for (const { path, neededBytes, freeBytes } of report.space) {
     text += line(
       'space',
@@ -43,9 +43,9 @@ export function restoreText(report: RestoreReport): string {
   }
   for (const note of report.notes) text += line('note', note);
   for (const warning of report.warnings) text += line('warning', warning);
-  text += line('took', `${(report.tookMs / 1000).toFixed(1)}s`);
+  text += tookLine(report.tookMs);
   for (const [i, step] of report.nextSteps.entries()) {
-    text += `${i === 0 ? 'next steps\n' : ''}  ${i + 1}. ${step.text}\n`;
+    text += (i === 0 ? 'next steps\n' : '') + wrapped(`  ${i + 1}. `, step.text);
     text += step.commands.map((command) => `       ${command}\n`).join('');
   }
   return text;

@@ -1,14 +1,15 @@
 /** The `snapshot restore` command. */
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { RestoreOptions, RestoreTarget } from '../../../ops/snapshot/restore.ts';
 import { parseOwner } from '../../../ops/snapshot/restore/owner.ts';
+import { targetOf } from '../../../ops/snapshot/restore/target-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText, invalidValue } from '../../flags.ts';
 import { hostOptionsOf } from '../../host-flags.ts';
 import { writeReport } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
+import { repeatCommand } from '../../repeat.ts';
 import { HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { ETCDUTL_TRAITS } from '../../style.ts';
 import { parseTargetVersion } from '../../target-version.ts';
@@ -45,6 +46,7 @@ const FLAGS = {
   'target-version': SHARED_FLAGS['target-version'],
   'dry-run': SHARED_FLAGS['dry-run'],
   'skip-hash-check': SHARED_FLAGS['skip-hash-check'],
+  verbose: SHARED_FLAGS.verbose,
   'bump-revision': {
     kind: 'text',
     text: 'Raise the revision by this amount, or auto (default: auto for Kubernetes)',
@@ -124,7 +126,8 @@ async function run(call: RestoreCall): Promise<void> {
   if (!printsWarnings) for (const warning of report.warnings) context.log.warn({}, warning);
   if (print || report.isDryRun) {
     if (isJson) writeReport(`${encodeJson(restoreJson(report))}\n`);
-    else if (format === 'simple' || !print) writeReport(restoreText(report));
+    else if (format === 'simple' || !print)
+      writeReport(restoreText(report, { isVerbose: call.flags.verbose }));
     else print({ entries: restoreEntries(report), isList: true });
   }
   assertSpace(report.space);
@@ -161,7 +164,7 @@ function readOptions(call: RestoreCall): RestoreOptions {
     bump: readBump(call),
     oldDataDirs: flags['old-data-dir'],
     isCompatible: Boolean(style.compat),
-    commandLine: commandLineOf(call),
+    commandLine: repeatCommand('restore', call, []),
     owner: flags.owner === undefined ? undefined : parseOwner(flags.owner),
     initialMemoryMapSizeBytes: flags['initial-memory-map-size'],
     isDryRun: flags['dry-run'],
@@ -169,43 +172,15 @@ function readOptions(call: RestoreCall): RestoreOptions {
 }
 
 function readTarget({ flags, style }: Pick<RestoreCall, 'flags' | 'style'>): RestoreTarget {
-  const allMembers = flags['all-members'];
-  if (allMembers === undefined) {
-    return {
-      name: flags.name,
-      dataDir: flags['data-dir'],
-      walDir: flags['wal-dir'],
-      peerUrls: flags['initial-advertise-peer-urls'] ?? (style.compat ? undefined : listedPeerUrls(flags)),
-    };
-  }
-  for (const name of ['name', 'data-dir', 'wal-dir', 'initial-advertise-peer-urls'] as const) {
-    if (flags[name] === undefined) continue;
-    throw new UsageError(
-      'usage',
-      `${flagText('all-members')} goes without ${flagText(name)}: it restores every member to a directory of its own`,
-    );
-  }
-  return { allMembers };
-}
-
-/** Returns the member's URLs in `--initial-cluster`, or undefined if the member is not listed. */
-function listedPeerUrls({
-  name = 'default',
-  'initial-cluster': cluster = '',
-}: RestoreCall['flags']): string | undefined {
-  const own = cluster.split(',').filter((entry) => entry.startsWith(`${name}=`));
-  return own.map((entry) => entry.slice(name.length + 1)).join(',') || undefined;
-}
-
-/** Returns the command line of this run, with the flags of this command only. */
-function commandLineOf({ operands, flags, given }: RestoreCall): string {
-  const names = (Object.keys(FLAGS) as Array<keyof typeof FLAGS>).filter((name) => given.has(name));
-  const words = names.flatMap((name) => {
-    const value = flags[name];
-    if (typeof value === 'boolean') return value ? flagText(name) : [];
-    return [value].flat().map((one) => `${flagText(name)} ${argument(String(one))}`);
+  return targetOf({
+    allMembers: flags['all-members'],
+    name: flags.name,
+    dataDir: flags['data-dir'],
+    walDir: flags['wal-dir'],
+    initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'],
+    // etcdutl takes no peer URL from the list of members.
+    initialCluster: style.compat ? undefined : flags['initial-cluster'],
   });
-  return ['etcdkit restore', pathArgument(operands[0]!), ...words].join(' ');
 }
 
 /** A computed bump is always marked compacted. A number needs the flag for that, as in etcdutl. */

@@ -3,8 +3,8 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { describeAssumption } from '../../../ops/recover-summary.ts';
 import type { SaveReport } from '../../../ops/snapshot/save.ts';
 import { BASE_NAMES } from '../../../state/member-replay.ts';
-import { labeledLine as line } from '../../print/maintenance.ts';
 import type { ReportEntry } from '../../print/report.ts';
+import { labeledLine as line, tookLine, wrapped } from '../../print/text.ts';
 
 /** Maximum number of rejected requests printed. The rest are only counted. */
 const SHOWN_REJECTIONS = 10;
@@ -12,12 +12,17 @@ const SHOWN_REJECTIONS = 10;
 const BASES = { ...BASE_NAMES, backup: 'a backup', 'salvaged records': 'the salvaged records' };
 
 /** Returns the text report. */
-export function saveText(report: SaveReport): string {
+export function saveText(report: SaveReport, { isVerbose }: { isVerbose: boolean }): string {
   const { from, to, lastIndex, rejected } = report;
-  let text = `saved ${report.path} as ${report.output}\n`;
+  let text = wrapped('', `saved ${report.path} as ${report.output}: ${report.summary}`, 2);
   for (const warning of report.warnings) text += line('warning', warning);
   text += line('base', `${BASES[report.base]}, at entry ${from}, revision ${report.revisionBefore}`);
-  text += line('log', to > from ? `entries ${from + 1} to ${to}: ${requestsText(report)}` : 'nothing to add');
+  text += line(
+    'WAL',
+    to > from
+      ? `entries ${from + 1} to ${to}${isVerbose ? `: ${requestsText(report)}` : ''}`
+      : 'nothing to add',
+  );
   for (const { index, what, reason } of rejected.slice(0, SHOWN_REJECTIONS))
     text += line('no effect', `entry ${index}, ${what}, as on every member: ${reason}`);
   if (rejected.length > SHOWN_REJECTIONS) text += line('', `and ${rejected.length - SHOWN_REJECTIONS} more`);
@@ -29,7 +34,7 @@ export function saveText(report: SaveReport): string {
   const digest = Buffer.from(report.sha256).toString('hex');
   text += line('backup', `revision ${report.revision}, ${humanizeBytes(report.sizeBytes)}, verified in full`);
   text += line('SHA-256', digest);
-  return text + line('verdict', report.summary) + line('took', `${(report.tookMs / 1000).toFixed(1)}s`);
+  return text + tookLine(report.tookMs);
 }
 
 function requestsText({ counts }: SaveReport): string {

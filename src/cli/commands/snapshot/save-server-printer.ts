@@ -2,10 +2,7 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { FetchReport } from '../../../ops/snapshot/fetch.ts';
 import type { ReportEntry } from '../../print/report.ts';
-
-const LABEL_WIDTH = 11;
-
-const line = (label: string, text: string): string => `  ${label.padEnd(LABEL_WIDTH)}${text}\n`;
+import { labeledLine as line, tookLine } from '../../print/text.ts';
 
 /** Returns the text report. */
 export function fetchText(report: FetchReport): string {
@@ -18,7 +15,7 @@ export function fetchText(report: FetchReport): string {
   );
   text += line('backup', `revision ${revision}, ${keys}, ${humanizeBytes(sizeBytes)}, verified in full`);
   text += line('SHA-256', Buffer.from(sha256).toString('hex'));
-  return text + line('took', `${(tookMs / 1000).toFixed(1)}s`);
+  return text + tookLine(tookMs);
 }
 
 /** Returns the entry for `json`, `table` and `fields`. */

@@ -5,6 +5,7 @@ import { askedOrHostCluster, askedServer } from '../../connection-flags.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
+import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { saveEntry, saveText } from './save-printer.ts';
@@ -24,6 +25,7 @@ const FLAGS = {
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
   'keep-tail': SHARED_FLAGS['keep-tail'],
   'accept-loss': { kind: 'boolean', text: 'Save what is left, even if the last writes of the WAL are lost' },
+  verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
 type SaveCall = CommandCall<typeof FLAGS>;
@@ -32,19 +34,16 @@ export const save = defineCommand({
   name: 'snapshot save',
   summary: 'Save a backup from a running server or a stopped member',
   detail:
-    'Name the backup with --output or, as with etcdctl, as the argument. Without --endpoints and --data-dir, the etcd of this host is saved. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
-  operands: { usage: '[output]', min: 0, max: 1, flag: 'output', upstream: 'own' },
+    'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
+  operands: { usage: '[dir|output]', min: 0, max: 1, flags: ['output', 'data-dir'], upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
   examples: [
     ['snapshot save --endpoints http://127.0.0.1:2379 -o backup.db', 'save a running server'],
     ['snapshot save --endpoints http://127.0.0.1:2379 -o backup.db.gz', 'compress the backup'],
+    ['snapshot save /var/lib/etcd -o backup.db', 'save a member that was killed or lost its quorum'],
     [
-      'snapshot save --data-dir /var/lib/etcd -o backup.db',
-      'save a member that was killed or lost its quorum',
-    ],
-    [
-      'snapshot save --data-dir /var/lib/etcd --wal-dir /wal -o backup.db',
+      'snapshot save /var/lib/etcd --wal-dir /wal -o backup.db',
       'save a member whose WAL is on a separate disk',
     ],
   ],
@@ -70,7 +69,7 @@ async function run(call: SaveCall): Promise<void> {
       context,
     );
     if (!isSimple) for (const warning of report.warnings) context.log.warn({ path: dataDir }, warning);
-    if (isSimple) writeReport(saveText(report));
+    if (isSimple) writeVerdicts(call, saveText(report, { isVerbose: call.flags.verbose }));
     else print({ entries: [saveEntry(report)] });
     return;
   }
@@ -85,7 +84,14 @@ async function run(call: SaveCall): Promise<void> {
       { hint: 'use the endpoint of a running server, or the data directory of a stopped one' },
     );
   }
-  for (const name of ['wal-dir', 'target-version', 'ignore-cluster-id', 'keep-tail', 'accept-loss'] as const)
+  for (const name of [
+    'wal-dir',
+    'target-version',
+    'ignore-cluster-id',
+    'keep-tail',
+    'accept-loss',
+    'verbose',
+  ] as const)
     if (call.flags[name])
       throw new UsageError('usage.arguments', `${flagText(name)} requires ${flagText('data-dir')}`);
   const { fetchSnapshot } = await import('../../../ops/snapshot/fetch.ts');

@@ -4,16 +4,23 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { CorruptError } from '../../../errors.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
+import { type Flags, flagText } from '../../flags.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Item, Report } from '../../print/report.ts';
+import { CONNECTION_FLAGS } from '../../shared-flags.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
+
+/** People reuse their command line of etcdctl, which has these flags for every command. */
+const IGNORED_FLAGS: Flags = Object.fromEntries(
+  Object.entries(CONNECTION_FLAGS).map(([name, flag]) => [name, { ...flag, isHidden: true }]),
+);
 
 export const status = defineCommand({
   name: 'snapshot status',
   summary: 'Print hash, revision, key count, size and version of a backup or database',
   detail: 'Reads the file once, without locking or changing it. A SHA-256 mismatch is damage (exit code 3).',
   operands: { usage: '<file>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
-  flags: {},
+  flags: IGNORED_FLAGS,
   isHashed: true,
   examples: [
     ['snapshot status backup.db', 'summarize a backup'],
@@ -26,6 +33,9 @@ async function run(call: CommandCall): Promise<void> {
   const print = choosePrinter(call);
   const path = call.operands[0]!;
   const context = await call.context();
+  const ignored = Object.keys(IGNORED_FLAGS).filter((name) => call.given.has(name));
+  if (ignored.length > 0)
+    context.notice?.(`status reads only the file, and ignores ${ignored.map(flagText).join(', ')}`);
   const { snapshotStatus } = await import('../../../ops/snapshot/status.ts');
   const report = await snapshotStatus(path, context);
   print(describeStatus(report, call.style));
@@ -36,7 +46,7 @@ async function run(call: CommandCall): Promise<void> {
   else {
     throw new CorruptError('backup.digest', message, {
       where: { file: path },
-      hint: `etcdkit snapshot verify ${pathArgument(path)}`,
+      hint: `etcdkit verify ${pathArgument(path)}`,
     });
   }
 }
@@ -62,5 +72,5 @@ function describeStatus(report: StatusReport, style: Style): Report {
   ];
   if (!countsAllRecords)
     entry.push({ json: 'version', field: 'Version', column: 'version', value: report.version });
-  return { entries: [entry] };
+  return { entries: [entry], isLabeled: true };
 }

@@ -3,6 +3,7 @@ import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
 import type { ReportEntry } from '../../print/report.ts';
+import { wrapped } from '../../print/text.ts';
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 
@@ -11,10 +12,12 @@ export function backupLines({ backups }: BackupSummary): string {
   const stateWidth = backups.reduce((width, { state }) => Math.max(width, state.length), 0);
   const pathWidth = backups.reduce((width, { path }) => Math.max(width, path.length), 0);
   const line = (backup: CheckedBackup): string =>
-    [backup.state.toUpperCase().padEnd(stateWidth), backup.path.padEnd(pathWidth), detailOf(backup)].join(
-      '  ',
+    wrapped(
+      `${backup.state.toUpperCase().padEnd(stateWidth)}  ${escapeControls(backup.path).padEnd(pathWidth)} `,
+      ` ${detailOf(backup)}`,
+      stateWidth + 2,
     );
-  return backups.map((backup) => `${escapeControls(line(backup))}\n`).join('');
+  return backups.map(line).join('');
 }
 
 function detailOf({

@@ -1,5 +1,4 @@
 /** The `snapshot verify` command. */
-import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { locationOf } from '../../../input/operand.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
@@ -10,9 +9,10 @@ import { askedCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { readLayers } from '../../layers.ts';
-import { writeError, writeReport } from '../../output.ts';
+import { writeNotice, writeReport } from '../../output.ts';
 import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../print/metrics.ts';
 import { choosePrinter, type Format } from '../../print/printer.ts';
+import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { summaryGauges } from './verify-metrics-printer.ts';
@@ -33,14 +33,14 @@ const FLAGS = {
   ...METRICS_FLAGS,
   quick: SHARED_FLAGS.quick,
   layers: SHARED_FLAGS.layers,
-  json: SHARED_FLAGS.json,
+  verbose: SHARED_FLAGS.verbose,
   'wal-dir': SHARED_FLAGS['wal-dir'],
   ...CONNECTION_FLAGS,
   endpoints: { kind: 'list', text: 'Compare with the cluster of this running member, http://host:port' },
 } as const satisfies Flags;
 
 /** A call of any spelling of `verify`. Only `snapshot verify` has the flags of a summary. */
-type VerifyCall = CommandCall<Pick<typeof FLAGS, 'json'>> & {
+type VerifyCall = CommandCall<Pick<typeof FLAGS, 'verbose'>> & {
   flags: Partial<
     Pick<CommandCall<typeof FLAGS>['flags'], 'summary' | 'max-age' | 'output' | 'exclude' | 'newest'>
   >;
@@ -50,7 +50,7 @@ export const verify = defineCommand({
   name: 'snapshot verify',
   summary: 'Verify backups, databases and data directories',
   detail:
-    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. Any other directory, and a prefix in S3, stands for the backups in it; docs/layouts.md lists the known layouts. Prints one verdict per input: GOOD, GOOD with notes, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
+    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. Any other directory, and a prefix in S3, stands for the backups in it; docs/layouts.md lists the known layouts. Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
@@ -93,7 +93,9 @@ export async function runVerify(
   file?.assertMetricsPath(flags.output!, inputs);
   const hasDirectory = inputs.some(({ isFolder }) => isFolder);
   const printer =
-    flags.summary || format === 'prometheus' ? undefined : verdictPrinter(call, flags.json, hasDirectory);
+    flags.summary || format === 'prometheus'
+      ? undefined
+      : verdictPrinter(call, { isList: hasDirectory, isVerbose: flags.verbose });
   const verifyOne = await loadVerifier(server);
   // A summary has one line per backup, so notices about unpacking go to the log.
   if (!printer) context.notice = (line) => context.log.info({}, line);
@@ -102,15 +104,11 @@ export async function runVerify(
     inputs,
     {
       maxAgeMs: flags['max-age'],
-      async verify({ path, parts }, onFinding) {
-        const report = await verifyOne(
-          path,
-          { ...options, parts, onFinding: (_path, finding) => onFinding?.(finding) },
-          context,
-        );
+      async verify({ path, parts }) {
+        const report = await verifyOne(path, { ...options, parts }, context);
         return { ...report, next: { ...report.next, inputFlags } };
       },
-      observer: printer,
+      onReport: printer?.add,
     },
     context,
   );
@@ -127,7 +125,7 @@ export async function runVerify(
 /** Prints the summary. If the metrics go to a file, stdout receives the text, for the log of the job. */
 function printSummary(call: VerifyCall, format: Format | 'prometheus', summary: BackupSummary): void {
   const isText = format === 'simple' || call.flags.output !== undefined;
-  if (isText) writeReport(backupLines(summary));
+  if (isText) writeVerdicts(call, backupLines(summary));
   else if (format === 'prometheus') writeReport(metricsOf(call, summary));
   else if (format === 'json' || format === 'jsonl') writeReport(backupSummaryJson(summary));
   else choosePrinter(call)({ entries: summary.backups.map(backupEntry) });
@@ -143,7 +141,7 @@ function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
     ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),
     ...(summary.isTooOld ? [`Error: ${tooOldText(summary, limit)}`] : []),
   ];
-  for (const line of lines) writeError(`${escapeControls(line)}\n`);
+  for (const line of lines) writeNotice(line);
 }
 
 /** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */

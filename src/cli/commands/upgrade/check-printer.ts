@@ -2,25 +2,27 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
+import { findingJson, findingLines } from '../../print/findings.ts';
 import type { ReportEntry } from '../../print/report.ts';
-import { findingJson, findingLines, reportLine } from '../../print/verify.ts';
+import { labeledLine, stepLines, wrapped } from '../../print/text.ts';
 
 function isReady({ findings }: UpgradeReport): boolean {
   return !findings.some(countsAsDamage);
 }
 
-export function upgradeText(report: UpgradeReport): string {
+export function upgradeText(report: UpgradeReport, { isVerbose }: { isVerbose: boolean }): string {
   const { path, findings, checked, unseen } = report;
-  let text = `${path}\n`;
+  let text = wrapped('', `${path}: ${verdictOf(report)}`, 2) + labeledLine('input', contentOf(report));
   for (const [at, { hint, ...finding }] of findings.entries()) {
     // If consecutive findings have the same hint, the hint is printed only after the last of them.
     const isShared = hint !== undefined && findings[at + 1]?.hint === hint;
-    text += findingLines(hint === undefined || isShared ? finding : { ...finding, hint }, path);
+    text += findingLines(hint === undefined || isShared ? finding : { ...finding, hint }, path, {
+      hasCode: isVerbose,
+    });
   }
-  text += reportLine('is', contentOf(report));
-  text += reportLine('checked', checked.join(' · '));
-  if (unseen.length > 0) text += reportLine('unseen', unseen.join(' · '));
-  return `${text}${verdictOf(report)}: ${nextStep(report)}\n`;
+  if (isVerbose) text += labeledLine('checked', checked.join(', '));
+  if (unseen.length > 0) text += wrapped('  not checked: ', unseen.join(', '));
+  return text + stepLines(nextStep(report));
 }
 
 function contentOf({ kind, from, isRunning, facts }: UpgradeReport): string {
@@ -41,8 +43,9 @@ const verdictOf = (report: UpgradeReport): string =>
 
 function nextStep(report: UpgradeReport): string {
   if (!isReady(report)) return 'follow the hints, then check again';
-  if (report.kind === 'backup' || report.kind === 'database') return 'once it is restored';
-  if (report.facts['members'] === 1) return 'save a backup, then start it on these files';
+  if (report.kind === 'backup' || report.kind === 'database')
+    return 'restore it, then start etcd on the result';
+  if (report.facts['members'] === 1) return 'save a backup, then start the new version on these files';
   return 'save a backup, check the other members too, then replace them one by one';
 }
 

@@ -6,15 +6,20 @@ import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { hostOptionsOf } from '../../host-flags.ts';
-import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { ConfigVerdict } from '../../../host/settings/version-check.ts';
 import { describeLostFlags } from '../../../host/settings/known-flags.ts';
+import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
 import { upgradeEntry, upgradeText } from './check-printer.ts';
 
 const FLAGS = {
-  to: { kind: 'choice', words: SUPPORTED_VERSIONS, text: 'Check against this etcd version' },
+  'target-version': {
+    kind: 'choice',
+    alias: 'to',
+    words: SUPPORTED_VERSIONS,
+    text: 'Check against this etcd version',
+  },
   'wal-dir': SHARED_FLAGS['wal-dir'],
   'config-file': {
     kind: 'text',
@@ -29,6 +34,7 @@ const FLAGS = {
     kind: 'integer',
     text: 'Assume this learner limit (default: from the settings, or 1)',
   },
+  verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
 type UpgradeCall = CommandCall<typeof FLAGS>;
@@ -40,7 +46,7 @@ export const check = defineCommand({
     "Applies to upgrades and downgrades. Checks the versions in the database, .snap files and WAL, v2 data and requests, membership, alarms and size. It also checks the flags and variables of this host's etcd if that uses the directory, or else the settings in --config-file. Without an argument, it checks the etcd of this host. Nothing is locked or changed, so the member may be running. Exits with 3 if the server would fail (FATAL) or would lose or misread data (LOSSY). Run it on every member of the cluster.",
   operands: { usage: '[dir|file]', min: 0, max: 1, upstream: 'own' },
   flags: FLAGS,
-  required: ['to'],
+  required: ['target-version'],
   examples: [
     ['upgrade check --to 3.7', 'check the data and the flags of the etcd of this host'],
     ['upgrade check /var/lib/etcd --to 3.6', 'check a running member before an upgrade from 3.5'],
@@ -55,7 +61,7 @@ const NO_FILE: ConfigVerdict = { findings: [], quotaBytes: undefined, learnersMa
 async function run(call: UpgradeCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const { flags } = call;
-  const to = flags.to!;
+  const to = flags['target-version']!;
   const { readUpgradeSubject } = await import('../../../host/upgrade-subject.ts');
   const asked = { ...hostOptionsOf(call), path: call.operands[0], configFile: flags['config-file'], to };
   const { path, walDir, source, config = NO_FILE } = readUpgradeSubject(asked);
@@ -70,7 +76,7 @@ async function run(call: UpgradeCall): Promise<ExitStatus> {
   const { checkUpgrade } = await import('../../../ops/inspect/upgrade/check.ts');
   const files = await checkUpgrade(path, options, context);
   const report = withSettings(files, config, config !== NO_FILE);
-  if (flags['write-out'] === 'simple') writeReport(upgradeText(report));
+  if (flags['write-out'] === 'simple') writeVerdicts(call, upgradeText(report, { isVerbose: flags.verbose }));
   else print({ entries: [upgradeEntry(report)] });
   return report.findings.some(countsAsDamage) ? 'damage' : 'good';
 }

@@ -6,6 +6,7 @@ import { formatId } from '../../../format/ids.ts';
 import { type WalReport, type SegmentReport, WALS_MAX } from '../../../ops/inspect/wal/ls.ts';
 import { entryValue } from '../../print/json.ts';
 import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import { wrapped } from '../../print/text.ts';
 
 const OTHERS: Partial<Record<EntryKind, string>> = {
   'next-segment': 'the next segment, preallocated; left behind when etcd was killed',
@@ -37,7 +38,7 @@ export function logText(report: WalReport): string {
   ]);
   const isPurged = segments.some(({ isOld }) => isOld);
   const note = `a server keeps ${WALS_MAX} segments, and all entries after the last raft snapshot\n`;
-  return `${walDir}: ${owner}, ${committed}, ${snapshot}\n${inColumns(rows)}${inColumns(rest)}${isPurged ? note : ''}`;
+  return `${wrapped('', `${walDir}: ${owner}, ${committed}, ${snapshot}`, 2)}${inColumns(rows)}${inColumns(rest)}${isPurged ? note : ''}`;
 }
 
 const range = (first: number, last: number): string => (first === last ? `${first}` : `${first}–${last}`);

@@ -6,7 +6,7 @@ import { runVerify } from '../snapshot/verify.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],
-  json: SHARED_FLAGS.json,
+  verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
 export const verify = defineCommand({

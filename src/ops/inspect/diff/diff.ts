@@ -49,7 +49,7 @@ export interface DiffSink {
   /** Called once, before the first change. */
   begin(before: ComparedState, after: ComparedState): void;
   /** Receives each change in key order. Returns false to stop. */
-  add(change: KeyDifference): boolean;
+  add(change: KeyDifference): boolean | Promise<boolean>;
 }
 
 export interface DiffReport extends ChangeCounts {
@@ -72,6 +72,7 @@ export async function diffStates(
   sink: DiffSink,
   context: Context,
 ): Promise<DiffReport> {
+  context.expectPhases?.(2);
   const details = options.hasValues ? (await import('../value-diff/values.ts')).diffValues : undefined;
   return await readSides(options, context, async (before, after, { pairs, untouchedCount }) => {
     sink.begin(describe(before), describe(after));
@@ -90,7 +91,8 @@ export async function diffStates(
       if (change) {
         counts[change.change]++;
         groups.add(groupOf((pair.after ?? pair.before)!), change.change);
-        if (!sink.add(change)) break;
+        const isWanted = sink.add(change);
+        if (isWanted !== true && !(await isWanted)) break;
       } else {
         counts.same++;
         if (pair.before?.modRevision !== pair.after?.modRevision) counts.rewritten++;

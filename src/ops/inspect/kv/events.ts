@@ -35,7 +35,7 @@ export async function listEvents(
   path: string,
   { range, from, to, walDir, report }: EventOptions,
   context: Context,
-  take: (event: KeyEvent) => boolean,
+  take: (event: KeyEvent) => boolean | Promise<boolean>,
 ): Promise<void> {
   const { signal } = context;
   await readState(path, { walDir, report }, context, async (state) => {
@@ -52,10 +52,11 @@ export async function listEvents(
       (record, row) => {
         if (record.isEmpty || !isWanted(row.value, record.keyStart, record.keyEnd)) return true;
         const { main, isTombstone, createRevision, valueStart, valueEnd } = record;
+        let isRead: ReturnType<typeof take> = true;
         if (main >= Math.max(from ?? 0, compactRevision)) {
           const value = row.value.subarray(valueStart, valueEnd);
           const isHeld = main > compactRevision && createRevision !== main;
-          const isRead = take({
+          isRead = take({
             type: isTombstone ? 'DELETE' : 'PUT',
             kv: {
               ...headOf(record, row.value),
@@ -65,10 +66,9 @@ export async function listEvents(
             },
             previous: isHeld ? previous.before(record, row) : undefined,
           });
-          if (!isRead) return false;
         }
         previous.note(record, row);
-        return true;
+        return isRead;
       },
       end,
     );

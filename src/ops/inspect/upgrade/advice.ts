@@ -27,7 +27,7 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
   if (input.memberDir === undefined) return `${restoreCommand(path)} --target-version ${to}`;
-  if (kind === 'start') return `etcdkit snapshot verify ${pathArgument(path)}`;
+  if (kind === 'start') return `etcdkit verify ${pathArgument(path)}`;
   const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
   // That fix corrects the member rows for later versions too.
@@ -51,7 +51,7 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
     case 'storage-version':
     case 'cluster-version': {
       const next = pathBetween(from, to)[1] ?? to;
-      return `while the cluster runs: etcdctl downgrade enable ${next}, then wait until etcdctl endpoint status shows ${next}.0`;
+      return `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0: etcdctl downgrade enable ${next}`;
     }
     case 'downgrade':
       return 'while the cluster runs: etcdctl downgrade cancel';

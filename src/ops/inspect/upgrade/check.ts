@@ -83,7 +83,7 @@ async function checkOpened(
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
   const damage: Finding[] = [];
   const report = (finding: Finding): void =>
-    void damage.push({ hint: `etcdkit snapshot verify ${pathArgument(path)}`, ...finding });
+    void damage.push({ hint: `etcdkit verify ${pathArgument(path)}`, ...finding });
   const read = await readUpgradeInput(opened, report);
   const data = await judgeData(read, context);
   const isSchemaRead = [...damage, ...data.findings].every(

@@ -64,7 +64,7 @@ function judgeDowngrade(input: UpgradeInput, to: Version): Finding[] {
       severity: 'lossy',
       where: {},
       message: `a downgrade to ${downgrade!.targetVersion} is still enabled: under etcd ${to} the cluster version would not rise above it`,
-      hint: 'etcdctl downgrade cancel, before the upgrade or after it',
+      hint: 'before the upgrade or after it: etcdctl downgrade cancel',
     },
   ];
 }
@@ -88,7 +88,7 @@ function judgeAlarms(alarms: readonly AlarmMember[], to: Version): Finding[] {
       severity: 'lossy',
       where: {},
       message: `alarm ${name} of member ${formatId(memberId)} is active: etcd ${to} refuses ${refused} too`,
-      hint: 'etcdctl alarm disarm, once its cause is gone',
+      hint: 'once its cause is gone: etcdctl alarm disarm',
     };
   });
 }
@@ -101,7 +101,7 @@ function judgeSize({ sizeBytes }: UpgradeInput, quotaBytes: number): Finding[] {
       severity: 'lossy',
       where: {},
       message: `the database has ${sizeBytes} bytes, and the quota is ${quotaBytes}: the first write raises the alarm NOSPACE`,
-      hint: 'etcdctl compact and etcdctl defrag, or a higher --quota-backend-bytes',
+      hint: 'compact and defragment, or raise --quota-backend-bytes',
     },
   ];
 }

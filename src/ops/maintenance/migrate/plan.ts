@@ -125,7 +125,7 @@ function fixFor(target: MinorVersion, state: MemberState, { reader }: EffectiveW
       `the last write to the WAL is torn, and ${end.intactAfter} intact records follow`,
       {
         where: { file: end.file, offset: end.offset },
-        hint: 'etcdkit snapshot verify on the data directory shows the damage in the WAL',
+        hint: 'to see the damage in the WAL: etcdkit verify DATA-DIR',
       },
     );
   }
@@ -215,7 +215,7 @@ function explained(
       `save the v2 data with an etcdctl of 3.5 first; ${FIX_FLAG} together with --force leaves it behind`,
     );
   }
-  if (hints.length === 0) hints.push(`etcdkit snapshot verify ${pathArgument(options.dataDir)}`);
+  if (hints.length === 0) hints.push(`etcdkit verify ${pathArgument(options.dataDir)}`);
   return new RefusedError(error.code, error.message, { where, hint: hints.join('\n') });
 }
 

@@ -86,9 +86,9 @@ function lossError(plan: RecoverReport, input: OpenedInput, walDir: string | und
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
-    : `${recoverCommand(input.name, walDir)} shows all losses`;
+    : `to see all losses: ${recoverCommand(input.name, walDir)}`;
   return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${first}${rest}`, {
-    hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : `${remedy}; --accept-loss restores what is left`,
+    hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : `${remedy}\n--accept-loss restores what is left`,
   });
 }
 

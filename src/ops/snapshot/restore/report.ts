@@ -154,12 +154,12 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
   const notes: string[] = [];
   for (const { memberId, alarm } of report.alarms) {
     notes.push(
-      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active: etcdctl alarm disarm, once its cause is gone`,
+      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; once its cause is gone, run: etcdctl alarm disarm`,
     );
   }
   if (hasDowngrade)
     notes.push(
-      'the downgrade that was enabled in the old cluster goes on: etcdctl downgrade cancel stops it',
+      'the downgrade that was enabled in the old cluster goes on; to stop it: etcdctl downgrade cancel',
     );
   for (const { flag, value, reason } of neededFlags(report))
     notes.push(`etcd needs --${flag} ${value}: ${reason}`);

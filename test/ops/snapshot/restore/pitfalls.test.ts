@@ -18,6 +18,7 @@ import {
   text,
 } from '../../../store/database-builder.ts';
 import { scratch } from '../../../support/scratch.ts';
+import { unwrapped } from '../../../support/text.ts';
 
 function restore(
   t: TestContext,
@@ -41,7 +42,7 @@ const ONE_OF_THREE = {
 
 test('default-peer-url: notes the default URL and the command that changes it', async (t) => {
   assert.match(
-    restoreText(await restore(t, {})),
+    unwrapped(restoreText(await restore(t, {}), { isVerbose: false })),
     /note .*localhost:2380.*etcdctl member update 8e9e05c52164694d --peer-urls/,
   );
   assert.deepEqual((await restore(t, {}, ALONE)).notes, []);
@@ -51,7 +52,7 @@ test('restored-member-joins-running-cluster: warns only if the old member ids ar
   const { members } = await restore(t, {}, ONE_OF_THREE);
   const old = { buckets: { members: members.map((member) => memberRow({ ...member, clientUrls: [] })) } };
   assert.match(
-    restoreText(await restore(t, old, ONE_OF_THREE)),
+    unwrapped(restoreText(await restore(t, old, ONE_OF_THREE), { isVerbose: false })),
     /warning .*member remove.*member add.*empty data directory/,
   );
   assert.deepEqual((await restore(t, old, { ...ONE_OF_THREE, token: 'new' })).warnings, []);

@@ -1,0 +1,34 @@
+/** The verdict of `verify` in words, for the text and the HTML report. */
+import { isDirectoryKind } from '../member/paths.ts';
+import { VERSIONS } from '../store/versions.ts';
+import type { VerifyReport } from './report.ts';
+
+/** Returns the facts that limit the use of an undamaged input. */
+export function limitsOf({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
+  if (verdict !== 'GOOD' && verdict !== 'GOOD with notes') return [];
+  const isMember = kind !== 'unknown' && isDirectoryKind(kind);
+  const alarms = (facts.alarms ?? []).map((alarm) =>
+    alarm === 'NOSPACE'
+      ? `read-only${isMember ? '' : ' after a restore'} (NOSPACE)`
+      : `alarm ${alarm} is active`,
+  );
+  return [
+    ...alarms,
+    ...(origin?.isLossy ? ['it comes from a partial recovery'] : []),
+    ...(next.step?.kind === 'do-not-start' ? ['etcd cannot start from it'] : []),
+    ...(next.step?.kind === 'check-all-layers' ? ['only partly checked'] : []),
+  ];
+}
+
+/** Returns the verdict with its consequence, such as `GOOD, but read-only after a restore (NOSPACE)`. */
+export function describeVerifyVerdict(report: VerifyReport): string {
+  const { verdict, starts, facts } = report;
+  const limits = limitsOf(report);
+  if (limits.length > 0) return `GOOD, but ${limits.join(', and ')}`;
+  if (verdict === 'GOOD with notes') return 'GOOD';
+  const alarms = facts.alarms?.map((name) => `, alarm ${name} is active`).join('') ?? '';
+  const cannotStart =
+    verdict === 'DAMAGED' &&
+    VERSIONS.every((one) => starts.some(({ version, obstacle }) => version === one && obstacle));
+  return `${verdict}${cannotStart ? ', etcd cannot start from it' : ''}${alarms}`;
+}

@@ -1,0 +1,64 @@
+/**
+ * The layout of all text output. Sentences are wrapped at 100 columns. Data and commands are never wrapped, and a command
+ * stands alone on its line, so that it can be copied.
+ */
+import { escapeControls } from '../../bytes/text/go-text.ts';
+
+const WIDTH = 100;
+const LABEL_WIDTH = 13;
+/** A word with the spaces before it. Quoted text is data, and counts as one word. */
+const WORD = / *(?:"(?:\\.|[^"\\]){0,80}"|[^ ])+/g;
+/** A message ends with a command by naming it after a colon, or consists of one. */
+const FINAL_COMMAND = /^(?:(.*?):? ??(?<=: ))?((?:etcdkit|etcdctl|kubectl) (?:'[^']*'|\\'|[^',;])*)$/s;
+
+/** Breaks a text at spaces. `start` precedes the first line, and the other lines get `indent` spaces. */
+export function wrapped(start: string, text: string, indent = start.length): string {
+  const lines = [start];
+  for (const [at, word] of (escapeControls(text).match(WORD) ?? []).entries()) {
+    if (at > 0 && lines.at(-1)!.length + word.length > WIDTH)
+      lines.push(' '.repeat(indent) + word.trimStart());
+    else lines[lines.length - 1] += word;
+  }
+  return `${lines.join('\n')}\n`;
+}
+
+/** Splits a message into its words and the command that it ends with. */
+export function splitCommand(message: string): { words: string; command: string | undefined } {
+  const [, words = '', command] = FINAL_COMMAND.exec(message) ?? [];
+  return command === undefined ? { words: message, command } : { words, command };
+}
+
+/** Like {@link wrapped}, but a final command gets its own line, with `commandIndent` spaces. */
+export function messageLines(start: string, message: string, commandIndent = start.length + 2): string {
+  const { words, command } = splitCommand(message);
+  if (command === undefined) return wrapped(start, message);
+  return `${wrapped(start, `${words || 'run'}:`)}${' '.repeat(commandIndent)}${escapeControls(command)}\n`;
+}
+
+const labelOf = (label: string): string => `  ${label} `.padEnd(LABEL_WIDTH);
+
+/** Formats an indented message of a report. */
+export const labeledLine = (label: string, message: string): string => messageLines(labelOf(label), message);
+
+/** Formats an indented line of a report that holds data, such as a key. */
+export const dataLine = (label: string, data: string): string => `${labelOf(label)}${escapeControls(data)}\n`;
+
+export const tookLine = (tookMs: number): string => labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`);
+
+/** Formats a next step as a sentence, with its command below it. */
+export function stepLines(text: string, command?: string): string {
+  const sentence = text.replace(/^(?!etcd)[a-z]/, (letter) => letter.toUpperCase());
+  return command === undefined
+    ? wrapped('', `${sentence}.`)
+    : `${wrapped('', `${sentence}:`)}  ${escapeControls(command)}\n`;
+}
+
+/** Formats the hints of an error or a finding. An indented line of a hint is a command. */
+export function hintLines(hint: string | undefined, indent = 2): string {
+  const margin = ' '.repeat(indent);
+  const format = (line: string): string =>
+    line.startsWith(' ')
+      ? `${margin}${escapeControls(line)}\n`
+      : messageLines(`${margin}hint: `, line, indent + 2);
+  return hint?.split('\n').map(format).join('') ?? '';
+}

@@ -1,0 +1,57 @@
+/** Checks the golden files against the rules for text output. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { readCommandLine } from '../../src/cli/argv.ts';
+import { goldenFiles, parseGolden } from '../support/golden.ts';
+
+const WIDTH = 100;
+/** Commands whose standard output is stored data, or has the format of another tool. */
+const PRINTS_DATA =
+  /^(?:db\/|k8s\/(?:dump|encryption|get|kinds|ls)|kv\/(?:events|get|history)|snap\/|wal\/(?:dump|explain))/;
+const COMMAND = /^ +(?:etcd|etcdkit|etcdctl|kubectl|sed|mv) /;
+/** JSON, `fields`, `table`, metrics, a line of the log, and a row that ends in a key. */
+const DATA = /^(?:[[{"+|]|etcdkit_|<time>\t)| {2}\/registry\/\S+$/;
+
+const cases = goldenFiles().flatMap(({ name, path }) =>
+  parseGolden(readFileSync(path, 'utf8'))
+    .filter(({ script }) => !/--compat|_COMPAT|etcdutl /.test(script))
+    .map((one) => ({ name, ...one })),
+);
+
+test('no line is longer than 100 characters, except for data and commands', () => {
+  const long = cases.flatMap(({ name, expected }) => {
+    const text = PRINTS_DATA.test(name) ? (expected.split('[stderr]\n')[1] ?? '') : expected;
+    const lines = text
+      .split('\n')
+      .filter((line) => line.length > WIDTH && !COMMAND.test(line) && !DATA.test(line));
+    return lines.map((line) => `${name}: ${line}`);
+  });
+  assert.deepEqual(long, []);
+});
+
+test('a good backup gets at most 6 lines, and a damaged input at most 12', () => {
+  const reports = cases
+    .filter(({ name, script }) => name.endsWith('/verify.txt') && !script.includes('--verbose'))
+    .flatMap(({ expected }) => expected.split(/^\[(?:stderr|exit)/m)[0]!.split(/^(?=\S.*: [A-Z]{4})/m));
+  const countsOf = (pattern: RegExp): number[] =>
+    reports.filter((one) => pattern.test(one)).map((one) => one.trimEnd().split('\n').length);
+  const [good, damaged] = [countsOf(/^.*: GOOD.*\n {2}backup/), countsOf(/^.*: DAMAGED/)];
+  assert.ok(good.length > 5 && damaged.length > 5);
+  assert.ok(Math.max(...good) <= 6 && Math.max(...damaged) <= 12, `${good.join()}; ${damaged.join()}`);
+});
+
+test('every suggested command is valid', async () => {
+  const commands = cases.flatMap(({ name, expected }) =>
+    /^(?:help|version|completion)/.test(name) ? [] : (expected.match(/(?<=^ +etcdkit ).*/gm) ?? []),
+  );
+  assert.ok(commands.length > 50);
+  for (const text of new Set(commands)) {
+    const { problem, command, operands } = await readCommandLine(
+      text.split(/ +#/)[0]!.match(/(?:'[^']*'|\\'|\S)+/g)!,
+      'etcdkit',
+    );
+    assert.equal(problem, undefined, text);
+    assert.ok(!command || operands.length <= command.operands.max, text);
+  }
+});
