@@ -97,7 +97,7 @@ export type { V2StoreReport } from './ops/maintenance/v2store.ts';
 export type { RecoverReport } from './ops/recover-summary.ts';
 export type { HtmlReport } from './ops/report/report.ts';
 export type { FetchReport } from './ops/snapshot/fetch.ts';
-export type { RestoreReport } from './ops/snapshot/restore.ts';
+export type { RestoreReport } from './ops/snapshot/restore/report.ts';
 export type { SaveReport } from './ops/snapshot/save.ts';
 export type { StatusReport } from './ops/snapshot/status.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';

@@ -10,6 +10,7 @@ import type { Advice } from './advice.ts';
 
 /** Layers in the order in which they are checked. */
 export const LAYERS = ['file', 'pages', 'content', 'schema', 'log'] as const;
+/** A part of the check. `log` is the WAL with the raft snapshots. */
 export type Layer = (typeof LAYERS)[number];
 
 /**
@@ -88,6 +89,7 @@ export interface ReportedAlarm {
   alarm: number;
 }
 
+/** The result of `verify`. Sizes are in bytes. */
 export interface VerifyReport {
   path: string;
   kind: InputKind | 'unknown';

@@ -16,6 +16,7 @@ const LOGINS_MAX = 5;
 /** Limit of attempts while users or roles are being changed. clientv3 has the same. */
 const AUTH_CHANGES_MAX = 100;
 
+/** Settings of one call. Times are in milliseconds. */
 export interface RequestOptions {
   /** Time after which the call fails with DEADLINE_EXCEEDED. It includes connecting, logging in and all retries. */
   timeoutMs?: number | undefined;

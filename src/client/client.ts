@@ -16,6 +16,7 @@ import { type ConnectionOptions, Pool } from './pool.ts';
 import { needsLeader } from './retry.ts';
 import { Watch, type ClientWatchOptions } from './watch.ts';
 
+/** Settings of a {@link Client}. Times are in milliseconds. */
 export interface ClientOptions extends ConnectionOptions {
   /**
    * Members of one cluster: `http://host:port`, `https://host:port`, `unix:path`, `unixs:path` or `host:port`. The last

@@ -16,6 +16,7 @@ import type { Pool } from './pool.ts';
 
 const COMPACTED = 'etcdserver: mvcc: required revision has been compacted';
 
+/** Settings of one watch. */
 export interface ClientWatchOptions extends Pick<RequestOptions, 'signal' | 'onFailure'> {
   /** Whether to leave a member that has no leader, because it receives no events. Defaults to true. */
   requiresLeader?: boolean | undefined;

@@ -47,6 +47,7 @@ export interface BackupOptions extends EndpointOptions {
   recipients?: readonly string[] | undefined;
 }
 
+/** The result of `backup`. Sizes are in bytes, and times are in milliseconds. */
 export interface BackupReport {
   /** Path or URL of the new backup. */
   path: string;

@@ -41,6 +41,7 @@ export interface DoctorOptions extends HostOptions {
   peerUrls?: readonly string[] | undefined;
 }
 
+/** The result of `doctor`. */
 export interface DoctorReport extends Diagnosis {
   host: { kind: HostKind; source: string; dataDir: string; name: string; version: string | undefined };
   /** Undefined if the files are those of another machine. */

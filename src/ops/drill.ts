@@ -46,6 +46,7 @@ export interface DrillOptions
   startTimeoutMs?: number | undefined;
 }
 
+/** The result of `drill`. Times are in milliseconds. */
 export interface DrillReport {
   /** The backup that was restored. For a folder of backups, it is the newest. */
   path: string;

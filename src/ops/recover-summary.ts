@@ -8,6 +8,7 @@ import { countRevisions } from '../state/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
 
+/** The result of `recover`. Sizes are in bytes, and times are in milliseconds. */
 export interface RecoverReport
   extends
     Pick<

@@ -102,5 +102,7 @@ export type MethodName = keyof typeof API;
 export type StreamMethod = 'RangeStream' | 'Snapshot' | 'Observe';
 /** Methods that answer one request with one message. */
 export type UnaryMethod = Exclude<MethodName, StreamMethod | 'Watch'>;
+/** The request of a method, in which every field is optional. */
 export type RequestOf<M extends MethodName> = MessageInit<Value<(typeof API)[M]['request']>>;
+/** The response of a method. */
 export type ResponseOf<M extends MethodName> = Value<(typeof API)[M]['response']>;

@@ -52,6 +52,10 @@ test('every suggested command is valid', async () => {
       'etcdkit',
     );
     assert.equal(problem, undefined, text);
-    assert.ok(!command || operands.length <= command.operands.max, text);
+    // A word in capitals is a placeholder.
+    assert.ok(
+      !command || operands.filter((one) => !/^[A-Z]+$/.test(one)).length <= command.operands.max,
+      text,
+    );
   }
 });

@@ -14,8 +14,10 @@ export const keyValue = message('mvccpb.KeyValue', {
   value: bytes(5),
   lease: int64(6),
 });
+/** One version of a key, as `mvccpb.KeyValue`. */
 export type KeyValue = Value<typeof keyValue>;
 
+/** Values of `type` in an {@link Event}. */
 export const EVENT_TYPE = { put: 0, delete: 1 } as const;
 
 export const event = message('mvccpb.Event', {
@@ -23,4 +25,5 @@ export const event = message('mvccpb.Event', {
   kv: embed(2, keyValue),
   prevKv: embed(3, keyValue),
 });
+/** One change of a key, as `mvccpb.Event`. */
 export type Event = Value<typeof event>;

@@ -85,6 +85,7 @@ const CHECKS = [
 export type CauseId = (typeof CHECKS)[number][0];
 export const CAUSE_IDS: readonly CauseId[] = CHECKS.map(([id]) => id);
 
+/** A cause or a warning of `doctor`, with its proof and its remedy. */
 export interface Cause extends Omit<HostFault, 'isWarning'> {
   id: CauseId;
 }

@@ -63,6 +63,7 @@ export interface CreateOptions {
   madeAt?: Date | undefined;
 }
 
+/** The result of `bundle create`. Sizes are in bytes, and times are in milliseconds. */
 export interface CreateReport {
   /** The input path or endpoint. */
   source: string;

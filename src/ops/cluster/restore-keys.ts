@@ -47,6 +47,7 @@ export interface RestoreKeysOptions
  */
 export type MissReason = 'conflict' | 'too-large' | 'expired' | 'lost';
 
+/** The result of `kv restore`. */
 export interface RestoreKeysReport {
   preview: KeysPreview;
   writtenCount: number;

@@ -11,6 +11,7 @@ import { type ComparedMember, examineMember, type OpenMember, comparedPathOf } f
 import { judgeCompleteness, type RankedMember, rankMembers } from './compare/ranking.ts';
 import type { RecordRange } from './compare/records.ts';
 
+/** The result of `compare`. */
 export interface CompareReport {
   /** Members in argument order. */
   members: ComparedMember[];

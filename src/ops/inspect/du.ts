@@ -64,6 +64,7 @@ export interface SpaceObserver {
   pages: (survey: PageSurvey) => void;
 }
 
+/** The result of `du`. Sizes are in bytes. */
 export interface SpaceReport {
   path: string;
   /** Undefined if damage has left no record. */

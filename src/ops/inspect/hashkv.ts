@@ -14,6 +14,7 @@ import { hashKv, type RevisionHash } from '../../store/mvcc/hash.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { readRows } from '../../store/schema/rows.ts';
 
+/** The result of `hashkv`. */
 export type HashKVReport = RevisionHash;
 
 export interface HashKVOptions {

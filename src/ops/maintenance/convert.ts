@@ -46,6 +46,7 @@ export interface ConvertOptions {
   to: EngineName;
 }
 
+/** The result of `convert`. Sizes are in bytes, and times are in milliseconds. */
 export interface ConvertReport extends Converted {
   path: string;
   output: string;

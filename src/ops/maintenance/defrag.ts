@@ -31,6 +31,7 @@ export interface DefragOptions {
   noLock?: boolean;
 }
 
+/** The result of `defrag`. Sizes are in bytes, and times are in milliseconds. */
 export interface DefragReport extends Defragmented {
   path: string;
   output: string;

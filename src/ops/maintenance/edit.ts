@@ -66,6 +66,7 @@ export interface OfflineEditOptions {
   acceptsLoss?: boolean | undefined;
 }
 
+/** The result of `edit`. Sizes are in bytes, and times are in milliseconds. */
 export interface EditReport {
   path: string;
   output: string | undefined;

@@ -54,6 +54,7 @@ export interface MigrateOptions {
   noLock?: boolean;
 }
 
+/** The result of `migrate`. Times are in milliseconds. */
 export interface MigrateReport {
   path: string;
   /** Minor version, such as `3.6`. */

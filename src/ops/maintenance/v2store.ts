@@ -21,6 +21,7 @@ export interface V2StoreOptions {
   walDir?: string | undefined;
 }
 
+/** The result of `check v2store`. */
 export interface V2StoreReport {
   /** Name of the .snap file that was read, if any. */
   snap: string | undefined;

@@ -13,6 +13,7 @@ export interface HtmlReportOptions extends FigureOptions {
   hidesKeys?: boolean | undefined;
 }
 
+/** The result of `report`. Sizes are in bytes. */
 export interface HtmlReport {
   output: string;
   /** Size of the HTML file. */

@@ -32,6 +32,7 @@ export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
   canReplace?: boolean | undefined;
 }
 
+/** The result of `save` from a running server. Sizes are in bytes, and times are in milliseconds. */
 export interface FetchReport {
   endpoint: string;
   output: string;

@@ -42,6 +42,7 @@ export interface SaveOptions {
   acceptsLoss?: boolean | undefined;
 }
 
+/** The result of `save` from a stopped member. Times are in milliseconds. */
 export interface SaveReport
   extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits' | 'doubt' | 'uncoveredCount'> {
   base: RecoveryBaseKind;

@@ -26,6 +26,7 @@ import {
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 
+/** The result of `status`. Sizes are in bytes. */
 export interface StatusReport {
   /** CRC-32C over every bucket's name, keys and values. */
   hash: number;

@@ -27,6 +27,7 @@ export interface ExtractOptions extends ObjectsOptions {
   isApplyReady: boolean;
 }
 
+/** The result of `k8s extract`. */
 export interface ExtractReport {
   directory: string;
   revision: number;

@@ -34,6 +34,7 @@ export interface UpgradeCheckOptions {
   learnersMax: number;
 }
 
+/** The result of `upgrade check`. */
 export interface UpgradeReport {
   path: string;
   kind: InputKind;

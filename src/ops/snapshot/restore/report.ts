@@ -25,6 +25,7 @@ import {
 } from './pitfalls.ts';
 import type { SpaceNeed } from './target.ts';
 
+/** The result of `restore`. Sizes are in bytes, and times are in milliseconds. */
 export interface RestoreReport {
   path: string;
   isDryRun: boolean;
