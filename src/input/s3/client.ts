@@ -69,7 +69,8 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
     });
   const style = profile['s3.addressing_style'] ?? (endpoint === undefined ? 'virtual' : 'path');
   const ca = readCa(variable('CA_BUNDLE') ?? profile['ca_bundle']);
-  const proxy = proxyFor(sdk, endpoint ?? `https://s3.${region}.amazonaws.com`);
+  const [accessKeyId, secretAccessKey] = [variable('ACCESS_KEY_ID'), variable('SECRET_ACCESS_KEY')];
+  const sessionToken = variable('SESSION_TOKEN');
   const client = new sdk.S3Client({
     region,
     forcePathStyle: style === 'path',
@@ -78,9 +79,42 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,
-    requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...agentsOf(sdk, proxy, ca) },
+    requestHandler: handlerOf(sdk, { region, timeoutMs, ca }),
+    // As in the AWS CLI, the variables come before a profile. The SDK would ignore them.
+    ...(accessKeyId &&
+      secretAccessKey && {
+        credentials: { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) },
+      }),
   });
   return { sdk, client, timeoutMs };
+}
+
+type RequestHandler = Sdk.S3Client['config']['requestHandler'];
+
+/** Returns a handler that chooses the proxy for each request, because the credentials can come from another host. */
+function handlerOf(
+  sdk: typeof Sdk,
+  { region, timeoutMs, ca }: { region: string; timeoutMs: number; ca: { ca?: Buffer } },
+): RequestHandler {
+  const handlers = new Map<string, RequestHandler>();
+  const handle: RequestHandler['handle'] = async (
+    request: { protocol: string; hostname: string; port?: number },
+    options,
+  ) => {
+    const { protocol, hostname, port } = request;
+    const proxy = proxyFor(sdk, `${protocol}//${hostname}${port ? `:${port}` : ''}`);
+    if (!handlers.has(proxy)) {
+      const requestHandler = {
+        connectionTimeout: timeoutMs,
+        socketTimeout: timeoutMs,
+        ...agentsOf(sdk, proxy, ca),
+      };
+      // The package does not export the class of its handler.
+      handlers.set(proxy, new sdk.S3Client({ region, requestHandler }).config.requestHandler);
+    }
+    return await handlers.get(proxy)!.handle(request, options);
+  };
+  return { handle } as RequestHandler;
 }
 
 function readCa(path: string | undefined): { ca?: Buffer } {

@@ -35,6 +35,32 @@ test('takes the endpoint, the region and the keys from a profile', async (t) => 
   assert.match(stub.requests[0]!.headers.authorization!, /Credential=id\/\d+\/mars-1\//);
 });
 
+test('prefers keys in variables to a profile', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set('a', Buffer.alloc(3));
+  setVariables(t, { AWS_PROFILE: 'p', AWS_CONFIG_FILE: fileOf(t, '[profile p]\nregion = mars-1') });
+  assert.equal(await sizeOfObject(), 3);
+});
+
+test('uses the proxy for the token service although S3 needs none', async (t) => {
+  await S3Stub.start(t);
+  const targets: string[] = [];
+  const proxy = createServer().on('connect', ({ url }, socket) => {
+    targets.push(url!);
+    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+  });
+  setVariables(t, {
+    ...NO_KEYS,
+    AWS_ROLE_ARN: 'arn:aws:iam::1:role/r',
+    AWS_WEB_IDENTITY_TOKEN_FILE: fileOf(t, 'jwt'),
+    AWS_ENDPOINT_URL_STS: 'https://sts.example',
+    https_proxy: `http://127.0.0.1:${await listenFor(t, proxy)}`,
+    no_proxy: '127.0.0.1',
+  });
+  await assert.rejects(sizeOfObject);
+  assert.equal(targets[0], 'sts.example:443');
+});
+
 test('exchanges the token of a service account for keys', async (t) => {
   const stub = await S3Stub.start(t);
   stub.objects.set('a', Buffer.alloc(3));
