@@ -24,7 +24,7 @@ export interface BackupLayout {
 
 const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 const DATE_AND_TIME =
-  /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:([+-][01]\d)[:-]?(00|30|45)(?!\d))?/g;
+  /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45)(?!\d))?/g;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -105,9 +105,11 @@ export function timeInName(path: string): number {
   const name = path.split('/').slice(-2).join('/');
   const seconds = /-(\d{10})(?:\.[^/]*)?$/.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
-  const [, year, month, day, hour, minute, second, zoneHours = '+00', zoneMinutes = '00'] =
+  const [, year, month, day, hour, minute, second, half, zoneHours = '+00', zoneMinutes = '00'] =
     Array.from(name.matchAll(DATE_AND_TIME)).at(-1) ?? [];
-  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}${zoneHours}:${zoneMinutes}`);
+  const hours =
+    half === undefined ? hour : String((Number(hour) % 12) + (/p/i.test(half) ? 12 : 0)).padStart(2, '0');
+  return Date.parse(`${year}-${month}-${day}T${hours}:${minute}:${second}${zoneHours}:${zoneMinutes}`);
 }
 
 /** Returns the layout of which a folder is a subfolder, if there is one. */

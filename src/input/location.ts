@@ -35,9 +35,12 @@ export async function locate(operand: string, context: Context): Promise<Locatio
 async function locateInS3(operand: string, context: Context): Promise<Location> {
   const { statObject } = await import('./s3/read.ts');
   const found = await statObject(operand, context);
-  if (found) return { object: { ...found, url: operand, inner: '' } };
+  const object = found && { ...found, url: operand, inner: '' };
+  // An empty object can mark a folder of the same name.
+  if (object && object.sizeBytes !== 0) return { object };
   const folder = await readFolder(operand, context);
   if (folder.entries.length > 0) return { folder };
+  if (object) return { object };
   const { Bucket, Key } = parseS3Url(operand);
   for (let key = dirname(Key); key !== dirname(key); key = dirname(key)) {
     const url = `s3://${Bucket}/${key}`;

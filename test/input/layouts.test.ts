@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { timeInName } from '../../src/input/layouts.ts';
 import { drill } from '../../src/ops/drill.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { recover } from '../../src/ops/recover.ts';
@@ -181,6 +182,26 @@ test('does not repeat a presigned URL', async () => {
   await assert.rejects(verifyAll(['https://s3.example/a?X-Amz-Signature=secret']), {
     message: 'cannot read a URL of HTTP',
   });
+});
+
+test('reads a time of day with AM and PM in a name', () => {
+  const times = ['12-05-00AM', '09-00-00am', '12-00-00PM', '01-00-00_PM'].map((time) =>
+    timeInName(`etcd-2026-03-02_${time}.db`),
+  );
+  assert.deepEqual(
+    times.map((timeMs) => new Date(timeMs).getUTCHours()),
+    [0, 9, 12, 13],
+  );
+});
+
+test('takes an empty object with the name of a prefix for a folder', async (t) => {
+  const files = await LAYOUTS['kOps']!(BACKUP, 1);
+  const folder = await PLACES['bucket']!(t, {
+    ...files,
+    [dirname(Object.keys(files)[0]!)]: new Uint8Array(),
+  });
+  assert.equal((await verifyAll([folder])).outcome, 'good');
+  assert.equal((await verifyAll([`${folder}/${dirname(Object.keys(files)[0]!)}`])).outcome, 'good');
 });
 
 test('reports a backup that is missing from a folder of kOps in an archive', async (t) => {

@@ -47,9 +47,10 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
     } while (ContinuationToken !== undefined);
     // A page can repeat the last key of the one before it.
     const distinct = new Map(entries.map((entry) => [`${entry.isDirectory} ${entry.name}`, entry]));
-    // Some programs store a folder as an empty object whose key is the prefix, or ends in `_$folder$`.
+    // Some programs store a folder as an empty object whose key is the prefix, with or without its slash, or ends in `_$folder$`.
     return [...distinct.values()]
       .filter(({ name }) => name !== '' && !name.endsWith('_$folder$'))
+      .filter(({ name, sizeBytes }) => sizeBytes !== 0 || !distinct.has(`true ${name}`))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   });
 }
