@@ -36,6 +36,8 @@ import { streamBackup } from './snapshot/fetch.ts';
 
 /** No job runs this long, so an older part of a file is that of a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
+/** Jobs that start within this time can get their revisions in either order. */
+const CONCURRENT_MS = 1000;
 const FAILED_SUFFIX = /\.(?:damaged|unchecked)$/;
 
 export interface BackupOptions extends EndpointOptions {
@@ -135,14 +137,33 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
     warnings.push(
       `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
     );
+  const falls = fallsIn(earlier, fetched.timeMs);
+  for (const [before, after] of falls)
+    warnings.push(
+      `the revision fell after ${before.path}, so it and ${after.name} are kept until you move them`,
+    );
+  const prunable = earlier.filter((one) => !falls.flat().includes(one));
   const pruned: string[] = [];
   const failure = await prune(
-    { destination, fetched, earlier, highest: own[0], keep: options.keep, pruned },
+    { destination, fetched, earlier: prunable, highest: own[0], keep: options.keep, pruned },
     context,
   );
   const keptCount = earlier.length - pruned.length + 1;
   const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
   return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
+}
+
+/**
+ * Returns the backups on both sides of each fall of the revision. A cluster that has lost its data passes its old
+ * revision again, and the backup before the fall may be the last one with that data.
+ */
+function fallsIn<T extends BackupName>(backups: readonly T[], nowMs: number): Array<[before: T, after: T]> {
+  const ordered = backups.filter(({ timeMs }) => timeMs <= nowMs).sort((a, b) => a.timeMs - b.timeMs);
+  return ordered.flatMap((before, at): Array<[T, T]> => {
+    const after = ordered[at + 1];
+    const isFall = after && after.revision < before.revision && after.timeMs - before.timeMs > CONCURRENT_MS;
+    return isFall ? [[before, after]] : [];
+  });
 }
 
 /** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */

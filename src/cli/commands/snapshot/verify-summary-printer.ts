@@ -68,7 +68,7 @@ export function backupWarnings({
   );
   if (hasAdvanced === false && newestGood && previousGood) {
     warnings.push(
-      `the revision did not advance: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
+      `the revision ${newestGood.revision! < previousGood.revision! ? 'fell, as after a wipe or a restore' : 'did not advance'}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
     );
   }
   return warnings;
