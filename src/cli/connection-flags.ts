@@ -3,7 +3,7 @@ import { userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import type { FlagValues } from './flags.ts';
-import { type HostCall, readHostConnection } from './host-flags.ts';
+import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';
 
 /** Like `askedCluster`, for commands that need one particular member. */
@@ -11,7 +11,11 @@ export function askedServer(
   flags: FlagValues<typeof CONNECTION_FLAGS>,
   environment: Readonly<Record<string, string | undefined>>,
 ): EndpointOptions | undefined {
-  const server = askedCluster(flags, environment);
+  return onlyMember(askedCluster(flags, environment));
+}
+
+/** Throws `usage.arguments` if there are several endpoints. */
+export function onlyMember(server: EndpointOptions | undefined): EndpointOptions | undefined {
   if (!server?.fallbacks) return server;
   const endpoints = [server.endpoint, ...server.fallbacks].join(' ');
   const text = `snapshot must be requested to one selected node, not multiple [${endpoints}]`;
@@ -47,26 +51,28 @@ export function askedCluster(
 
 /**
  * Like `askedCluster`, but takes what is not given from the host's etcd, and says so. Returns undefined if there is no
- * endpoint and no such etcd. With an endpoint, the host is read only for `--host`.
+ * endpoint and no such etcd. A flag that selects the host comes before `ETCDCTL_ENDPOINTS`.
  */
 export async function askedOrHostCluster(
   call: HostCall & { flags: FlagValues<typeof CONNECTION_FLAGS> & { host?: boolean } },
 ): Promise<EndpointOptions | undefined> {
   const { flags, environment } = call;
-  const asked = askedCluster(flags, environment);
-  if (asked && !flags.host) return asked;
   const isSelected = flags.host === true || flags.root !== undefined || flags.installation !== undefined;
-  const own = await readHostConnection(call, { isAnnounced: !asked }).catch((error: unknown) => {
+  const isAsked = flags.endpoints.length > 0;
+  const asked = askedCluster(flags, environment);
+  if (asked && (isAsked ? !flags.host : !isSelected)) return asked;
+  const own = await readHostConnection(call, { isAnnounced: !isAsked }).catch((error: unknown) => {
     if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
   });
   if (!own) return undefined;
-  const given = asked ?? askedCluster({ ...flags, endpoints: [own.endpoint] }, environment)!;
+  const endpoints = isAsked ? flags.endpoints : [own.endpoint];
+  const given = askedCluster({ ...flags, endpoints }, environmentForHost(environment, own))!;
   const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;
   return {
     ...given,
     certFile,
     keyFile,
     caFile: given.caFile ?? own.caFile,
-    skipsVerify: given.skipsVerify || (!asked && own.skipsVerify),
+    skipsVerify: given.skipsVerify || (!isAsked && own.skipsVerify),
   };
 }

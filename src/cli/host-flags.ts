@@ -21,7 +21,7 @@ export function assertHostFlag(flags: HostCall['flags'] & { host: boolean }): vo
   if (name && !flags.host) throw new UsageError('usage', `${flagText(name)} needs ${flagText('host')}`);
 }
 
-type HostConnection = ReturnType<typeof hostConnectionOf>;
+export type HostConnection = ReturnType<typeof hostConnectionOf>;
 
 /**
  * Returns the endpoint and the TLS files of the host's etcd. With `isAnnounced`, it names them on stderr. Throws
@@ -39,4 +39,20 @@ export async function readHostConnection(
   const login = certFile === undefined ? '' : ` with ${certFile}`;
   if (isAnnounced) writeNotice(`using ${endpoint}${login}, from ${host.source}`);
   return connection;
+}
+
+/**
+ * Returns the variables of etcdctl that still apply if the host is selected. An endpoint in a variable may be that of
+ * another cluster. It is dropped, and so are its TLS files if the host has its own.
+ */
+export function environmentForHost(
+  environment: HostCall['environment'],
+  { certFile }: HostConnection,
+): HostCall['environment'] {
+  const targets = ['ETCDCTL_ENDPOINTS', 'ETCDCTL_DISCOVERY_SRV'];
+  const hasTarget = targets.some((name) => environment[name]);
+  const files = hasTarget && certFile !== undefined ? ['ETCDCTL_CACERT', 'ETCDCTL_CERT', 'ETCDCTL_KEY'] : [];
+  return Object.fromEntries(
+    Object.entries(environment).filter(([name]) => ![...targets, ...files].includes(name)),
+  );
 }

@@ -80,6 +80,8 @@ export function variablesAsFlags(
     const variable = ctlVariable(name);
     const value = environment[variable];
     if (value === undefined || OWN_CTL_FLAGS.includes(name)) return [];
+    // The commands that `doctor` prints must work in any shell.
+    if (given.has(name) && given.has('host')) return [];
     if (given.has(name))
       throw new CtlError('failed', `${flagText(name)} conflicts with the variable ${variable}`, {
         hint: `unset ${variable}`,

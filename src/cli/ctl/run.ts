@@ -8,7 +8,12 @@ import { readCompletionRequest } from '../argv.ts';
 import type { Invocation } from '../command.ts';
 import { describeError, exitStatusOf, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../flags.ts';
-import { assertHostFlag, readHostConnection } from '../host-flags.ts';
+import {
+  assertHostFlag,
+  environmentForHost,
+  type HostConnection,
+  readHostConnection,
+} from '../host-flags.ts';
 import { endOutput, writeError, writeOut } from '../output.ts';
 import { styleOf } from '../style.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
@@ -46,8 +51,14 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
     }
     const read = (words: readonly string[]): Arguments =>
       readCtlArguments(words, { ...CTL_FLAGS, ...command.flags }, line.path.length);
-    const words = [...variablesAsFlags(environment, read(argv).given), ...argv];
-    const args = read([...(await hostAsFlags(read(words), environment)), ...words]);
+    const { flags, given } = read(argv);
+    assertHostFlag(flags);
+    const host = flags.host ? await readHostConnection({ flags, environment }) : undefined;
+    const words = [
+      ...variablesAsFlags(host ? environmentForHost(environment, host) : environment, given),
+      ...argv,
+    ];
+    const args = read([...(host ? hostAsFlags(host, read(words).given) : []), ...words]);
     isDebug = args.flags.debug;
     if (isDebug) printSettings(args);
     checkCtlOperands(command.operands, args.operands);
@@ -62,16 +73,10 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
 }
 
 /** Returns the settings of the host's etcd that `--host` adds to the given ones. */
-async function hostAsFlags(
-  { flags, given }: Arguments,
-  environment: Invocation['environment'],
-): Promise<string[]> {
-  assertHostFlag(flags);
-  if (!flags.host) return [];
-  const { endpoint, caFile, certFile, keyFile, skipsVerify } = await readHostConnection({
-    flags,
-    environment,
-  });
+function hostAsFlags(
+  { endpoint, caFile, certFile, keyFile, skipsVerify }: HostConnection,
+  given: Arguments['given'],
+): string[] {
   const pair = given.has('cert') || given.has('key') ? {} : { cert: certFile, key: keyFile };
   const own = {
     endpoints: endpoint,

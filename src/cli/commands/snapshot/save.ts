@@ -1,7 +1,7 @@
 /** The `snapshot save` command. */
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askedOrHostCluster, askedServer } from '../../connection-flags.ts';
+import { askedOrHostCluster, onlyMember } from '../../connection-flags.ts';
 import { type Flags, flagText } from '../../flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
@@ -73,10 +73,7 @@ async function run(call: SaveCall): Promise<void> {
     else print({ entries: [saveEntry(report)] });
     return;
   }
-  const server =
-    dataDir === undefined
-      ? (askedServer(call.flags, call.environment) ?? (await askedOrHostCluster(call)))
-      : undefined;
+  const server = dataDir === undefined ? onlyMember(await askedOrHostCluster(call)) : undefined;
   if (server === undefined) {
     throw new UsageError(
       'usage.arguments',
