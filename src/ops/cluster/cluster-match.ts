@@ -4,11 +4,13 @@
  * changed since the backup must be equal to the key in the backup. A data directory also has the ids in its WAL.
  */
 import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
+import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
 import { inParts, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
+import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
@@ -23,6 +25,7 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../snapshot/verify.ts';
 
 const SAMPLE_SIZE = 32;
+const STATUS_TIMEOUT_MS = 5000;
 
 /** Like `verifySnapshot`, and compares an undamaged input with the cluster of `server`. Throws `rpc.status`. */
 export function verifyAgainstCluster(
@@ -30,9 +33,31 @@ export function verifyAgainstCluster(
   { server, ...options }: Omit<VerifySnapshotOptions, 'compare'> & { server: EndpointOptions },
   context: Context,
 ): Promise<VerifyReport> {
-  const compare: VerifySnapshotOptions['compare'] = async (input, { isSound }) =>
-    (await findMemberMismatch(input, server)) ?? (isSound ? compareWithCluster(input, server) : undefined);
+  const compare: VerifySnapshotOptions['compare'] = async (input, { isSound }) => {
+    await assertLeader(input, server);
+    return (
+      (await findMemberMismatch(input, server)) ?? (isSound ? compareWithCluster(input, server) : undefined)
+    );
+  };
   return verifySnapshot(path, { ...options, compare }, context);
+}
+
+/** A member without a leader can lag, so it proves nothing about the input. Throws `backup.unhealthy` if none has one. */
+function assertLeader({ name, context }: OpenedInput, server: EndpointOptions): Promise<void> {
+  return withClient(server, context.signal, async (client) => {
+    const hasLeader = async (endpoint: string): Promise<boolean> =>
+      (await client.at(endpoint).call('Status', {}, { timeoutMs: STATUS_TIMEOUT_MS })).leader !== 0n;
+    const answers = await Promise.allSettled(client.endpoints.map(hasLeader));
+    const answered = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+    if (answered.length === 0 || answered.includes(true)) return;
+    throw new ToolError(
+      'backup.unhealthy',
+      `cannot compare ${name} with ${client.endpoints.join(',')}: there is no leader`,
+      {
+        hint: `to check the files alone: etcdkit verify ${pathArgument(name)}`,
+      },
+    );
+  });
 }
 
 /** Compares the ids in the WAL of a member with the cluster. Returns undefined if they agree, or if there are none. */
