@@ -15,6 +15,8 @@ const ERROR_LENGTH_MAX = 400;
 
 /** One start of etcd. */
 export interface LoggedRun {
+  /** Time of the start in milliseconds since 1970, or NaN if the log lacks it. */
+  startedMs: number;
   /** Time from the start to the signal that stopped it. Undefined if the log lacks either, or has a fatal error. */
   stoppedAfterMs: number | undefined;
   /** The last fatal line, or else the last other one with an error. Secrets are removed. */
@@ -100,12 +102,14 @@ function summaryOf(lines: readonly string[]): LoggedRun {
       .slice(0, signalAt < 0 ? undefined : signalAt + 1)
       .findLast((line) => ERROR.test(line) || SIGNAL.test(line));
   return {
+    startedMs: START.test(lines[0]!) ? timeOfLine(lines[0]!) : Number.NaN,
     stoppedAfterMs: isStopped ? timeOfLine(lines[signalAt]!) - timeOfLine(lines[0]!) : undefined,
     lastError: error && withoutSecrets(messageOf(error)).slice(0, ERROR_LENGTH_MAX),
   };
 }
 
-const timeOfLine = (line: string): number => Date.parse(/\d{4}-\d\d-\d\d[T ][\d:.]+/.exec(line)?.[0] ?? '');
+const timeOfLine = (line: string): number =>
+  Date.parse(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d)?/.exec(line)?.[0] ?? '');
 
 function messageOf(line: string): string {
   try {

@@ -18,7 +18,7 @@ import {
   type GatherOptions,
   type HostFacts,
 } from '../host/doctor/facts.ts';
-import { doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
+import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import { dataDirOf, type HostKind, settingPath } from '../host/host.ts';
 import { settingList } from '../host/settings/launch.ts';
@@ -173,5 +173,11 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     ...(data.wal === 'absent' ? ['it has no WAL'] : []),
   ];
   const isKnown = machine !== undefined && data.accessError === undefined;
-  return { facts: known, lastError, steps: isKnown ? restartSteps(facts) : [] };
+  // A member that no leader has written to, and that knows no peer, may be a wiped first node.
+  const mayBeWiped = data.wal === 'unused' && data.isBootstrapped && facts.peers.length === 0;
+  return {
+    facts: known,
+    lastError,
+    steps: [...(mayBeWiped ? [askPeerStep(facts)] : []), ...(isKnown ? restartSteps(facts) : [])],
+  };
 }

@@ -1,9 +1,11 @@
 /** Causes each fault in a cluster of real etcd. `doctor` must name it first, and its commands must repair the cluster. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { unwrapped } from '../support/text.ts';
 import { fullOnly } from '../support/tier.ts';
+import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { type Layout, type Node, Site } from './host-site.ts';
@@ -173,20 +175,74 @@ test('warns of a wiped first node whose peers are stopped', { skip: fullOnly || 
   await assertNoAlarm(a, ['new-cluster']);
 });
 
+test(
+  'replaces a member with an old copy of its data, also in a shell for another cluster',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a] = site.nodes;
+    const [member, copy] = [join(a.dataDir, 'member'), a.path('/copy')];
+    await a.stop('SIGTERM');
+    cpSync(member, copy, { recursive: true });
+    a.start();
+    await a.untilServing();
+    for (let count = 0; count < 5; count++) await succeeded(a.etcdctl('put', 'later', 'x'));
+    await a.stop();
+    rmSync(member, { recursive: true });
+    renameSync(copy, member);
+    await a.failToStart(/tocommit/);
+    const report = await examine(a);
+    assert.deepEqual(report.causes, ['entries-lost'], report.text);
+    const { stdout } = await a.shell(doctorOf(a));
+    await runAsPrinted(
+      a,
+      `     export ETCDCTL_ENDPOINTS=http://127.0.0.1:1\n${stdout.split(/^WARNING/m)[0]!}`,
+    );
+    await site.assertHealthy();
+  },
+);
+
+test('names a new WAL beside an old database', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b, c] = site.nodes;
+  for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
+  await a.stop('SIGTERM');
+  rmSync(join(a.dataDir, 'member/wal'), { recursive: true });
+  a.start();
+  await a.untilLogged(/became leader/);
+  await until(async () => (await examine(a)).causes.includes('wal-damaged'));
+});
+
+test(
+  'does not start a moved manifest whose data is older than that beside it',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const [a] = (await Site.start(t, 'kubeadm', '3.6')).nodes;
+    renameSync(a.path('/etc/kubernetes/manifests/etcd.yaml'), a.path('/etc/kubernetes/etcd.yaml'));
+    await a.syncPod();
+    cpSync(a.dataDir, `${a.dataDir}-restored`, { recursive: true });
+    assert.match(
+      (await examine(a)).text,
+      /may be an old copy: \S*-restored has newer data[^}]*"commands":\[\]/,
+    );
+  },
+);
+
 test('the other commands take their settings from a kubeadm host', { skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6', { 'experimental-initial-corrupt-check': 'true' });
   const [a, b, c] = site.nodes;
   const run = (script: string): ReturnType<Node['shell']> => a.shell(script, { ETCDKIT_ROOT: a.root });
+  const other = 'export ETCDCTL_ENDPOINTS=http://127.0.0.1:1 ETCDCTL_CERT=/absent';
   const saved = await run(
-    'etcdkit backup backups; etcdkit snapshot save b.db; etcdkit ctl --host del key-1; etcdkit kv restore b.db key-1 --host',
+    `etcdkit backup backups; etcdkit snapshot save b.db; ${other}; etcdkit ctl --host del key-1; etcdkit kv restore b.db key-1 --host`,
   );
   assert.equal(saved.code, 0, saved.output);
-  assert.match(saved.output, /using https:.* with .*healthcheck-client.crt, from .*etcd.yaml/);
+  assert.match(unwrapped(saved.output), /using https:.* with .*healthcheck-client.crt, from .*etcd.yaml/);
   assert.equal(readdirSync(a.path('/backups')).length, 1);
   await site.assertHealthy();
   const upgrade = await run(`etcdkit upgrade check ${a.dataDir} --to 3.7`);
   assert.equal(upgrade.code, 3);
-  assert.match(upgrade.stdout, /has no flag --experimental-initial-corrupt-check/);
+  assert.match(unwrapped(upgrade.stdout), /has no flag --experimental-initial-corrupt-check/);
 
   await c.stop('SIGTERM');
   await succeeded(b.etcdctl('member', 'remove', await c.memberId()));
@@ -195,7 +251,7 @@ test('the other commands take their settings from a kubeadm host', { skip }, asy
   );
   const compared = await run(`etcdkit verify ${c.dataDir} --endpoints ${b.clientUrl} ${tls.join(' ')}`);
   assert.equal(compared.code, 1);
-  assert.match(compared.stdout, /was removed from that cluster\nFOREIGN/);
+  assert.match(unwrapped(compared.stdout), /: FOREIGN\n[^]*was removed from that cluster/);
 
   await b.stop();
   const restored = await run(`etcdkit restore b.db --all-members out --initial-cluster a=${a.peerUrl}`);

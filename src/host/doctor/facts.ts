@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
+import { isDirectory, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -28,7 +28,15 @@ import {
   type PeerAnswer,
   type ProbeFailure,
 } from './probes.ts';
-import { type Denial, type DiskSpace, findDenials, findMissingFiles, readDiskSpace } from './storage.ts';
+import {
+  type Denial,
+  type DiskSpace,
+  type FileTimes,
+  findDenials,
+  findMissingFiles,
+  readDiskSpace,
+  readFileTimes,
+} from './storage.ts';
 
 /** Limit on the guessed URLs that are asked. */
 const CALLERS_MAX = 32;
@@ -60,8 +68,7 @@ export interface HostFacts {
   /** Set if the data is that of another member. `data` then has no member id. */
   copiedFrom: Member | undefined;
   nested: NestedMember | undefined;
-  /** Times at which the WAL directory was created and the file that defines etcd was changed. 0 if unknown. */
-  times: { walCreatedMs: number; sourceChangedMs: number };
+  times: FileTimes;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;
@@ -137,10 +144,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
     missingFiles: findMissingFiles(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
-    times: {
-      walCreatedMs: isDirectory(paths.walDir) ? statSync(paths.walDir).birthtimeMs : 0,
-      sourceChangedMs: isFile(host.source) ? statSync(host.source).mtimeMs : 0,
-    },
+    times: readFileTimes(host),
     copiedFrom,
   };
 

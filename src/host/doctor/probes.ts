@@ -182,6 +182,7 @@ function membersIn(body: string): Member[] | undefined {
 export interface MemberMetrics {
   id: bigint | undefined;
   hasLeader: boolean;
+  commitIndex: number;
   revision: number;
   /** 0 if the member has not compacted since its start. */
   compactRevision: number;
@@ -208,6 +209,7 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
     hasLeader: valueOf('server_has_leader') === 1,
     hasUsers: valueOf('debugging_auth_revision') > 1,
+    commitIndex: valueOf('server_proposals_committed_total'),
     revision: valueOf('debugging_mvcc_current_revision'),
     compactRevision: valueOf('debugging_mvcc_compact_revision'),
     sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),

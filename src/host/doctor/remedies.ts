@@ -35,6 +35,9 @@ function hostFlags({ root, kind }: Host): string {
 
 export const doctorCommand = ({ host }: HostFacts): string => `etcdkit doctor${hostFlags(host)}`;
 
+export const askPeerStep = (facts: HostFacts): RemedyStep =>
+  step(`If this member has or had peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`);
+
 /** Returns the start of a `ctl` command for these endpoints, or else for this member. */
 export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = []): string {
   const asked = endpoints.length === 0 ? '' : ` --endpoints ${argument(endpoints.join(','))}`;

@@ -1,4 +1,4 @@
-/** Facts about the files of a member that do not depend on their content: permissions and free space. */
+/** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -145,4 +145,35 @@ export function readDiskSpace(host: Host): DiskSpace[] {
       isReadOnly,
     };
   });
+}
+
+/** Times in milliseconds since 1970. Each is 0 if it is unknown. */
+export interface FileTimes {
+  walCreatedMs: number;
+  /** Last write to the database. */
+  dataChangedMs: number;
+  /** Last edit of the file that defines etcd, and its last edit or move. */
+  sourceChangedMs: number;
+  sourceMovedMs: number;
+  /** A directory beside the data directory whose database was written later. */
+  newerSibling: string | undefined;
+}
+
+export function readFileTimes(host: Host): FileTimes {
+  const timeOf = (path: string, name: 'birthtimeMs' | 'mtimeMs' | 'ctimeMs'): number =>
+    accessError(path, constants.F_OK) === undefined ? statSync(path)[name] : 0;
+  const writtenMs = (directory: string): number => timeOf(join(directory, 'member/snap/db'), 'mtimeMs');
+  const [dataDir, parent] = [dataDirOf(host), dirname(dataDirOf(host))];
+  const names =
+    accessError(parent, constants.R_OK) === undefined && isDirectory(parent) ? listNames(parent) : [];
+  const dataChangedMs = writtenMs(dataDir);
+  return {
+    walCreatedMs: timeOf(hostWalDirOf(host), 'birthtimeMs'),
+    dataChangedMs,
+    sourceChangedMs: timeOf(host.source, 'mtimeMs'),
+    sourceMovedMs: timeOf(host.source, 'ctimeMs'),
+    newerSibling: names
+      .map((name) => join(parent, name))
+      .find((path) => path !== dataDir && writtenMs(path) > dataChangedMs),
+  };
 }

@@ -1,7 +1,7 @@
 /** Reads etcd from the static pod of kubeadm. The kubelet loads every file of its directory without a leading dot. */
-import { statSync } from 'node:fs';
+import { lstatSync, statSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
-import { basename, posix } from 'node:path';
+import { basename, join, posix } from 'node:path';
 import { isFile, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -25,7 +25,7 @@ const MANIFEST = `${MANIFESTS}/etcd.yaml`;
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
-const STOP_DIRECTORIES = ['/etc/kubernetes', MANIFESTS, '/etc/kubernetes/tmp', '/root'];
+const STOP_DIRECTORIES = ['/etc/kubernetes', MANIFESTS, '/etc/kubernetes/tmp', '/root', '/tmp'];
 const MANIFEST_BYTES_MAX = 1 << 20;
 
 interface SecurityContext {
@@ -146,12 +146,16 @@ export function readStoppedPod(root: Root): Host[] {
     return servers?.some((url) => names.includes(hostOfUrl(url))) ?? true;
   };
   const changedMs = (path: string): number => statSync(root.resolve(path)).ctimeMs;
+  const ownerOf = (path: string): number =>
+    lstatSync(join(root.resolve(posix.dirname(path)), basename(path))).uid;
   const moved = STOP_DIRECTORIES.filter((directory) => directory !== '/root' || process.getuid?.() === 0)
     .flatMap((directory) =>
       isThere(root.resolve(MANIFESTS))
         ? manifestsIn(root, directory, (name) => name.includes('etcd') && name !== OPENSHIFT_MANIFEST)
         : [],
     )
+    // Any user can write to /tmp, and the kubelet would run that file as root.
+    .filter((path) => ownerOf(path) === ownerOf(MANIFESTS))
     .sort((a, b) => changedMs(b) - changedMs(a));
   if (moved.length > 0)
     return [

@@ -74,18 +74,19 @@ export async function planHandover(
   const unit = RANCHER_UNITS[kind];
   const directory = pathArgument(root.resolve(`${rancherServerDirectory(kind)}/db`));
   const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false`;
-  const stopPods = kind === 'rke2' ? 'rke2-killall.sh && ' : '';
+  // Stopping the unit of RKE2 leaves its etcd running.
+  const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(
     'restore.handover',
     `nothing was restored: ${kind} must do that itself. ${path} is good, and fits the token in ${source}`,
     {
       steps: [
-        { text: 'stop every server', command: `systemctl stop ${unit}` },
+        { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
         { text: 'restore on this server', command: reset },
         { text: 'start this server', command: `systemctl start ${unit}` },
         {
           text: 'on each other server, which needs the URL of this one in its setting server',
-          command: `${stopPods}mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
+          command: `mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
         },
       ],
     },

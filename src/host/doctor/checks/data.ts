@@ -8,7 +8,7 @@ import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { formatMinor } from '../../../store/versions.ts';
 import { hostConnectionOf } from '../../certificates.ts';
-import { dataDirOf } from '../../host.ts';
+import { dataDirOf, hostWalDirOf } from '../../host.ts';
 import { settingText } from '../../settings/launch.ts';
 import {
   absenteesOf,
@@ -24,6 +24,7 @@ import {
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import {
+  askPeerStep,
   ctlCommand,
   doctorCommand,
   loginSteps,
@@ -50,10 +51,7 @@ function repairSteps(facts: HostFacts): RemedyStep[] {
     return recoverSteps(facts);
 
   if (cluster || facts.peers.length > 0) return replaceSteps(facts, cluster);
-  return [
-    step(`If this member has peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`),
-    step('If it has none, follow docs/recovery/no-valid-backup.md.'),
-  ];
+  return [askPeerStep(facts), step('If it has none, follow docs/recovery/no-valid-backup.md.')];
 }
 
 function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
@@ -94,7 +92,21 @@ export const checkDatabase: HostCheck = (facts) => {
     avoid: 'Do not restart etcd: only its open file has the data.',
   };
 };
-export const checkWalDamage: HostCheck = (facts) => damageIn(facts, 'WAL');
+
+export const checkWalDamage: HostCheck = (facts) => {
+  const { data, own, host } = facts;
+  const [committed = 0, applied = 0] = [own.metrics?.commitIndex, data.schema?.consistentIndex];
+  // The only voter commits its whole WAL once it leads, and the database was read before the metrics.
+  const isBehind =
+    own.metrics?.hasLeader && knownMembersOf(facts).length === 1 && committed > 0 && committed < applied;
+  if (!isBehind || !data.isBootstrapped || own.health?.isHealthy) return damageIn(facts, 'WAL');
+  return {
+    summary: 'the WAL was lost, and etcd has begun a new one on its old database',
+    proof: [`the database has applied entry ${applied}, but ${hostWalDirOf(host)} reaches only ${committed}`],
+    steps: recoverSteps(facts),
+    avoid: 'Do not let clients write: etcd skips every entry that the database seems to have.',
+  };
+};
 
 export const checkStartObstacle: HostCheck = ({ verify, version, host }) => {
   const obstacle = verify?.starts.find((one) => version && one.version === formatMinor(version))?.obstacle;
@@ -154,10 +166,13 @@ export const checkDivergence: HostCheck = (facts) => {
       : notChecked('the hashes of the members were not compared');
   }
   const nameOf = (id: bigint): string =>
-    members.filter((one) => one.id === id).map(nameOfMember)[0] ?? formatId(id);
-  const hasMajority = hashes.some(([, { hash }]) => sharers(hash) >= quorumOf(members));
+    [...members, ...(cluster?.members ?? [])].filter((one) => one.id === id).map(nameOfMember)[0] ??
+    formatId(id);
+  // A member that was wiped may list only itself.
+  const quorum = Math.max(quorumOf(members), quorumOf(cluster?.members ?? []));
+  const hasMajority = hashes.some(([, { hash }]) => sharers(hash) >= quorum);
   const minority = hasMajority
-    ? hashes.filter(([, { hash }]) => sharers(hash) < quorumOf(members)).map(([id]) => id)
+    ? hashes.filter(([, { hash }]) => sharers(hash) < quorum).map(([id]) => id)
     : [];
   const disarm =
     isAlarmed && obstacleToReplacing(cluster) === undefined
@@ -187,7 +202,7 @@ export const checkDivergence: HostCheck = (facts) => {
       : [
           minority.length > 0
             ? step(
-                `The data of this member is that of the majority. Run etcdkit doctor on the host of ${minority.map(nameOf).join(' and ')}.`,
+                `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${minority.map(nameOf).join(' and ')}.`,
               )
             : unresolved,
         ],

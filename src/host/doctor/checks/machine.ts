@@ -151,8 +151,13 @@ export const checkFullDisk: HostCheck = (facts) => {
     summary: 'the disk of etcd is full',
     proof: [spaceLine(full), `etcd needs ${humanizeBytes(SEGMENT_BYTES)} for its next WAL segment`],
     steps: [
-      step('List the largest directories', `du -xh -d 3 ${mount} | sort -h | tail`),
-      step(`Free at least ${humanizeBytes(RESERVE_BYTES)} outside of member/, such as logs or images.`),
+      step(
+        'List the largest directories',
+        `du -xh${full.lacksInodes ? ' --inodes' : ''} -d 3 ${mount} | sort -h | tail`,
+      ),
+      step(
+        `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES)}`} outside of member/, such as logs or images.`,
+      ),
       ...(facts.isRunning ? [] : restartSteps(facts)),
     ],
     avoid: NO_WAL_REMOVAL,

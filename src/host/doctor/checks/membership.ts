@@ -23,8 +23,8 @@ import {
 import type { HostFacts } from '../facts.ts';
 import { isUnspecified } from '../machine.ts';
 import {
+  askPeerStep,
   ctlCommand,
-  doctorCommand,
   loginSteps,
   moveAsideSteps,
   promoteCommand,
@@ -83,7 +83,7 @@ export const checkClusterId: HostCheck = (facts) => {
 export const checkNewCluster: HostCheck = (facts) => {
   const { host, data, times } = facts;
   const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
-  if (host.kind !== 'kubeadm' || !data.isBootstrapped || !isLate || knownMembersOf(facts).length !== 1)
+  if (host.kind !== 'kubeadm' || !data.isBootstrapped || !isLate || knownMembersOf(facts).length > 1)
     return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
@@ -91,10 +91,7 @@ export const checkNewCluster: HostCheck = (facts) => {
   return {
     summary: 'this member has probably lost its data, and has founded an empty cluster',
     proof: [`its WAL was created at ${founded}, but ${host.source} has not changed since ${changed}`],
-    steps: [
-      step(`If it had peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`),
-      step('If it had none, follow docs/recovery/all-members-gone.md.'),
-    ],
+    steps: [askPeerStep(facts), step('If it had none, follow docs/recovery/all-members-gone.md.')],
     avoid: 'Do not join other members to this one, and do not let a backup of it replace an older one.',
   };
 };
@@ -135,8 +132,11 @@ export const checkRemoval: HostCheck = (facts) => {
   const isRecorded = schema?.removedMembers.includes(id) && schema.members.every((one) => one.id !== id);
   // A peer without a leader may not have learned of this member yet.
   const witnesses = cluster?.peers.filter(({ metrics }) => metrics?.hasLeader !== false) ?? [];
+  // A member that serves through its quorum is not removed. The peer that omits it has lost its data.
   const isUnlisted =
-    witnesses.length > 0 && cluster!.peers.every(({ members }) => members!.every((one) => one.id !== id));
+    !facts.own.health?.isHealthy &&
+    witnesses.length > 0 &&
+    cluster!.peers.every(({ members }) => members!.every((one) => one.id !== id));
   if (!isRecorded && !isUnlisted) return withoutPeers(facts);
   return {
     summary: 'this member was removed from its cluster',
@@ -167,6 +167,27 @@ export const checkWipedData: HostCheck = (facts) => {
     ],
     avoid:
       'Do not only set initial-cluster-state to existing: the leader remembers the lost entries, and etcd panics.',
+  };
+};
+
+/** Raft panics if the leader knows of entries that this member has acknowledged, and now lacks. */
+export const checkLostEntries: HostCheck = (facts) => {
+  const { runs, verify, host } = facts;
+  const [, committed, last] =
+    /tocommit\((\d+)\) is out of range \[lastIndex\((\d+)\)/.exec(runs.at(-1)?.lastError ?? '') ?? [];
+  // The data may have been replaced since that run.
+  if (last === undefined || verify?.damageCount !== 0 || (verify.facts.logLastIndex ?? 0) > Number(last))
+    return undefined;
+  const cluster = ownClusterOf(facts);
+  return {
+    summary: 'this member has lost entries, as after a wipe or with an old copy of its data',
+    proof: [
+      `in its log, the leader knows that it had entry ${committed}`,
+      `${hostWalDirOf(host)} ends before that`,
+    ],
+    steps: cluster || facts.peers.length > 0 ? replaceSteps(facts, cluster) : [askPeerStep(facts)],
+    avoid:
+      'Do not start it again on this data: it panics, or serves its old state while the others are away.',
   };
 };
 

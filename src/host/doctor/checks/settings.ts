@@ -11,6 +11,7 @@ import { isKnownTo } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
 import { knownMembersOf } from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
 import {
   changeSteps,
   doctorCommand,
@@ -21,6 +22,9 @@ import {
   wouldFoundCluster,
 } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
+
+/** The kubelet stops a pod within this time after its manifest has left. */
+const STOP_MS_MAX = 60_000;
 
 export const checkManifest: HostCheck = ({ host: { manifestFault: fault, source } }) => {
   if (fault?.kind !== 'invalid' && fault?.kind !== 'missing') return undefined;
@@ -64,18 +68,30 @@ export const checkDoubledManifest: HostCheck = (facts) => {
   };
 };
 
+/** Returns the evidence that a manifest outside of the kubelet's directory is not the one that ran last. */
+function evidenceOfOldCopy({ host, times, runs }: HostFacts): string | undefined {
+  const { sourceMovedMs, dataChangedMs } = times;
+  if (times.newerSibling !== undefined) return `${times.newerSibling} has newer data than its directory`;
+  if (dataChangedMs > sourceMovedMs + STOP_MS_MAX || runs.some(({ startedMs }) => startedMs > sourceMovedMs))
+    return 'etcd has run since it was put there';
+  return host.manifestFault?.kind === 'moved' && host.manifestFault.isCertain
+    ? undefined
+    : 'it has another name';
+}
+
 export const checkMovedManifest: HostCheck = (facts) => {
   const { manifestFault, source } = facts.host;
   if (manifestFault?.kind !== 'moved') return undefined;
+  const doubt = evidenceOfOldCopy(facts);
   return {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
     steps:
-      manifestFault.isCertain || wouldFoundCluster(facts)
+      doubt === undefined || wouldFoundCluster(facts)
         ? startSteps(facts)
         : [
             step(
-              `Its name suggests an old copy. If its version and its data directory, ${dataDirOf(facts.host)}, are the current ones, run: ${facts.host.service!.start.join('; ')}`,
+              `It may be an old copy: ${doubt}. If its version and its data directory, ${dataDirOf(facts.host)}, are the current ones, run: ${facts.host.service!.start.join('; ')}`,
             ),
           ],
     avoid: 'Do not start it while the other members are being restored.',
