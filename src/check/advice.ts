@@ -7,7 +7,10 @@ import { CorruptError } from '../errors.ts';
 export type AdvisedStep =
   | { kind: keyof typeof PLAIN_STEPS }
   | { kind: 'restore'; path: string; hasDigest: boolean }
-  | { kind: 'defrag' | 'fetch-again' | 'convert' | 'check-all-layers' | 'check-member'; path: string }
+  | {
+      kind: 'defrag' | 'fetch-again' | 'convert' | 'check-all-layers' | 'check-member' | 'free-space';
+      path: string;
+    }
   /** The hint of the error that ended the check. */
   | { kind: 'hint'; hint: string };
 
@@ -33,6 +36,7 @@ export interface Advice {
 
 const PLAIN_STEPS = {
   start: 'a server can start from it',
+  'start-full': 'a server can start from it; for the steps that free space, run on its host: etcdkit doctor',
   'do-not-start': 'do not start a server on it',
   'other-cluster': 'do not use it for the cluster that it was compared with',
   'replace-member':
@@ -122,6 +126,10 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
     convert: [
       'all of it can be read; etcd starts from it once it is converted',
       `etcdkit convert ${file} --to bolt -o NEW`,
+    ],
+    'free-space': [
+      'to free space and clear the alarm before the restore',
+      `etcdkit edit ${file} --compact --disarm -o edited.db`,
     ],
     'check-member': ['the WAL beside it can hold later writes; to check both', `etcdkit verify ${file}`],
     'check-all-layers': ['no damage in the checked layers; to check all of them', `etcdkit verify ${file}`],

@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { DATABASE_NAME } from '../format/datadir.ts';
 import { formatId } from '../format/ids.ts';
-import { alarmName, type AlarmMember } from '../format/proto/rpcpb.ts';
+import { ALARM_TYPE, alarmName, type AlarmMember } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { memberAround } from '../member/locate.ts';
@@ -148,7 +148,10 @@ function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedSte
   }
   const alarmCount = findings.kept.filter(isCorruptAlarm).length;
   if (alarmCount > 0 && alarmCount === findings.damageCount) return { kind: 'compare-members' };
-  return isDirectoryKind(kind) ? stepForDirectory(judged, findings) : stepForFile(path, kind, findings);
+  const step = isDirectoryKind(kind) ? stepForDirectory(judged, findings) : stepForFile(path, kind, findings);
+  if (judged.alarms.every(({ alarm }) => alarm !== ALARM_TYPE.nospace)) return step;
+  if (step.kind === 'start') return { kind: 'start-full' };
+  return step.kind === 'restore' && step.hasDigest ? { kind: 'free-space', path } : step;
 }
 
 function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {

@@ -109,7 +109,7 @@ for (const [title, bytes, cause, next] of FOREIGN) {
 test('not-an-etcd-file: names a backup in a directory of backups', async (t) => {
   const folder = dirname(fileOf(t, BACKUP));
   writeFileSync(join(folder, 'state.db'), SQLITE);
-  assert.match(runPrinted(await assertCause(t, folder, /directory of backups/), folder), /^GOOD/m);
+  assert.match(runPrinted(await assertCause(t, folder, /directory of backups/), folder), /:\s+GOOD/);
 });
 
 test('not-an-etcd-file: names the member directory for its wal and snap directories', async (t) => {
@@ -117,6 +117,6 @@ test('not-an-etcd-file: names the member directory for its wal and snap director
   for (const name of ['wal', 'snap'])
     assert.match(
       runPrinted(await assertCause(t, join(member, name), /directory of a member/), member),
-      /^GOOD/m,
+      /:\s+GOOD/,
     );
 });

@@ -97,8 +97,8 @@ describe('is DAMAGED for', () => {
 
 test('names an active alarm in the verdict line, and takes CORRUPT as damage', async (t) => {
   const lines = new Map([
-    [ALARM_TYPE.nospace, /^GOOD with notes, alarm NOSPACE is active: /m],
-    [ALARM_TYPE.corrupt, /^DAMAGED \(1 finding\), alarm CORRUPT is active: .*etcdkit compare/m],
+    [ALARM_TYPE.nospace, /: GOOD, but read-only \(NOSPACE\)\n[^]*etcdkit doctor/],
+    [ALARM_TYPE.corrupt, /: DAMAGED, alarm CORRUPT is active\n[^]*etcdkit compare/],
   ]);
   for (const [alarm, line] of lines) {
     const member = await SimulatedMember.start(t);

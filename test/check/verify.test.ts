@@ -368,9 +368,9 @@ describe('the next step', () => {
   };
   const bad: DatabaseSpec = { records: [put(2, 'a', { modRevision: 1 })] };
   const cases: Array<[verdict: string, make: (t: Scope) => string, next: RegExp]> = [
-    ['GOOD', () => fixture('snap/snap-3.6.db'), /can be restored/],
+    ['GOOD', () => fixture('snap/snap-3.6.db'), /to restore it/],
     ['GOOD', (t) => member(t, {}), /a server can start/],
-    ['GOOD with notes', () => fixture('snap/snap-3.4.db'), /can be restored/],
+    ['GOOD with notes', () => fixture('snap/snap-3.4.db'), /to restore it/],
     ['DAMAGED', (t) => fileOf(t, buildDatabase(bad)), /use another backup if you have one/],
     ['DAMAGED', (t) => member(t, bad), /do not start a server on it/],
     ['UNCHECKED', (t) => fileOf(t, Buffer.from('x')), /use another backup/],

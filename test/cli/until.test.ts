@@ -8,6 +8,7 @@ import { Mounted } from '../server/mount/mounted.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
+import { unwrappedOutput } from '../support/text.ts';
 
 /** The backup and the directory end at revision 362, and are compacted at 182. The WAL is complete. */
 const BACKUP = unpacked('kubernetes/k8s-small-after-3.6.db.gz', 'k8s-small-after-3.6.db');
@@ -21,7 +22,7 @@ after(() => runs.stop());
 
 async function run(...argv: string[]): Promise<{ exitCode: number; stdout: string; stderr: string }> {
   const { exitCode, stdout, stderr } = await runs.run(argv);
-  return { exitCode, stdout: stdout.toString(), stderr };
+  return { exitCode, stdout: unwrappedOutput(argv, stdout.toString()), stderr };
 }
 
 /** Returns the description of the point at which `kv get` reads. */
@@ -158,7 +159,7 @@ test('prints the uncertainty of a time', async () => {
 test('recover finds a time before the compaction in the WAL', async () => {
   const { stdout } = await run('recover', DATA_DIR, '--until', '2026-03-02T08:01Z');
   assert.match(stdout, /until +revision 150, dated 2026-03-02T08:00:50.298Z; .*uncertain by 10 s/);
-  assert.match(stdout, /^COMPLETE up to revision 150;/m);
+  assert.match(stdout, /^COMPLETE up to revision 150$/m);
 });
 
 test('points to recover if only the WAL holds the revision', async () => {
@@ -167,7 +168,7 @@ test('points to recover if only the WAL holds the revision', async () => {
     ['diff', DATA_DIR, DATA_DIR],
   ]) {
     const { stderr } = await run(...argv, '--until', '100');
-    assert.match(stderr, /revision 100 was compacted[^]*hint: the WAL still holds it: run etcdkit recover/);
+    assert.match(stderr, /revision 100 was compacted[^]*hint: the WAL still holds it: etcdkit recover/);
   }
 });
 

@@ -483,6 +483,6 @@ test('says that a file with the name of an archive may have a damaged start', (t
   writeFileSync(path, gzipSync(readFixture('snap/snap-3.6.db')).fill(0x1e, 0, 1));
   assert.match(
     runProgram(['verify', path]).stdout,
-    /UNCHECKED: the file is named like gzip, but its start is damaged/,
+    /UNCHECKED\n[^]*The file is named like gzip, but its start is damaged/,
   );
 });

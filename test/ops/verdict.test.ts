@@ -36,7 +36,7 @@ test('the hint for a wrong SHA-256 shows that all records are readable', async (
 test('prints working commands for a path that begins with a dash', (t) => {
   const { folder } = fileOf(t, WRONG_DIGEST, '-a.db');
   const lines = runPrinted('etcdkit snapshot verify -- -a.db', folder, 3).trimEnd().split('\n');
-  assert.match(runPrinted(lines.at(-1)!, folder, 3), /^recovered \.\/-a\.db as rescued\.db/);
+  assert.match(runPrinted(lines.at(-1)!, folder, 3), /inputs +\.\/-a\.db\n[^]*written +rescued\.db/);
 });
 
 test('names other files to recover from if the input is foreign', async (t) => {

@@ -48,7 +48,10 @@ test('every suggested command is valid', async () => {
   assert.ok(commands.length > 50);
   for (const text of new Set(commands)) {
     const { problem, command, operands } = await readCommandLine(
-      text.split(/ +#/)[0]!.match(/(?:'[^']*'|\\'|\S)+/g)!,
+      text
+        .split(/ +#/)[0]!
+        .match(/(?:'[^']*'|\\'|\S)+/g)!
+        .map((word) => word.replaceAll("'", '')),
       'etcdkit',
     );
     assert.equal(problem, undefined, text);

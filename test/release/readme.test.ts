@@ -55,6 +55,6 @@ for (const lines of INSTALL_BLOCKS) {
     const etcdkit = (...args: string[]): string =>
       execFileSync(join(folder, 'bin/etcdkit'), args, { encoding: 'utf8' });
     assert.ok(etcdkit('version').startsWith(`etcdkit version: ${VERSION}\n`));
-    assert.match(etcdkit('verify', fixture('snap/snap-3.6.db')), /^GOOD/m);
+    assert.match(etcdkit('verify', fixture('snap/snap-3.6.db')), /:\s+GOOD/);
   });
 }

@@ -205,6 +205,7 @@ function mask(text: string, work: string): string {
   return text
     .replaceAll(/^.*(?:\n {7,}(?!etcd)\S.*)+/gm, joined)
     .replaceAll(work, '<work>')
+    .replaceAll(/(?<=needed in <work>, of )[\d.]+ \w+(?= free)/g, '<space>')
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g, '<time>')
     .replace(/(?<![\w.])\d+(?:\.\d+)?(?:ns|µs|ms|s)\b(?! left)/g, (duration) =>
       isSetting(duration) ? duration : '<took>',

@@ -5,3 +5,10 @@ const CONTINUATION = /\n(?: {3,}| {2}(?![\w .-]{1,10} {2}|(?:hint|at|caused by|n
 
 /** Joins each wrapped sentence, and the command below it, into one line. */
 export const unwrapped = (text: string): string => text.replaceAll(CONTINUATION, ' ');
+
+const PRINTS_SENTENCES =
+  /^(?:(?:snapshot|bundle|wal|kv) )?(?:verify|restore|save)|^(?:recover|upgrade|compare|drill|edit|migrate)/;
+
+/** Returns the standard output of a command, unwrapped if it consists of sentences. */
+export const unwrappedOutput = (argv: readonly string[], stdout: string): string =>
+  PRINTS_SENTENCES.test(argv.join(' ')) ? unwrapped(stdout) : stdout;

@@ -2,6 +2,7 @@
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { worstOutcome } from '../../check/outcome.ts';
+import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../flags.ts';
@@ -60,7 +61,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
     await call.context(),
   );
   if (formatOf(call) === 'simple') {
-    const lines = inputs.map(({ path, verdict }) => `${path}: ${verdict}`);
+    const lines = inputs.map((input) => `${input.path}: ${describeVerifyVerdict(input)}`);
     lines.push(`wrote ${output} (${humanizeBytes(sizeBytes)})`);
     writeVerdicts(call, `${lines.map(escapeControls).join('\n')}\n`);
   } else {

@@ -48,8 +48,10 @@ export const tookLine = (tookMs: number): string => labeledLine('took', `${(took
 /** Formats a next step as a sentence, with its command below it. */
 export function stepLines(text: string, command?: string): string {
   const sentence = text.replace(/^(?!etcd)[a-z]/, (letter) => letter.toUpperCase());
+  // A full stop would look like a part of a final path or flag.
+  const end = /(?:^| )[\w']+$/.test(sentence) ? '.' : '';
   return command === undefined
-    ? wrapped('', `${sentence}.`)
+    ? wrapped('', sentence + end)
     : `${wrapped('', `${sentence}:`)}  ${escapeControls(command)}\n`;
 }
 

@@ -13,6 +13,7 @@ import { labeledLine, splitCommand, stepLines, wrapped } from './text.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
+const NOTE_LENGTH_MAX = 68;
 const LAYER_NAMES: Readonly<Record<Layer, string>> = {
   file: 'SHA-256',
   pages: 'pages',
@@ -83,12 +84,13 @@ function startLines({ starts }: VerifyReport): string {
 }
 
 /** A directory gets one line for each kind of note. A backup gets one in all, so that a nightly check stays short. */
-function noteLines({ findings, path, kind }: VerifyReport): string {
+function noteLines({ findings: all, path, kind }: VerifyReport): string {
+  // The verdict has named the alarms.
+  const findings = all.filter(({ code }) => code !== 'schema.alarm');
   const lines = groupFindings(findings, path).map(({ text }) => labeledLine('note', text));
   if (kind !== 'backup' || lineCount(lines.join('')) <= 1) return lines.join('');
-  const short = labeledLine('note', `${describeCode(findings[0]!.code)} (see ${flagText('verbose')})`);
-  const count = labeledLine('notes', `${findings.length}; see ${flagText('verbose')}`);
-  return lines.length === 1 && lineCount(short) === 1 ? short : count;
+  const more = `… (see ${flagText('verbose')})`;
+  return labeledLine('note', describeCode(findings[0]!.code).slice(0, NOTE_LENGTH_MAX) + more);
 }
 
 function damageLines({ findings, path, verdict, damageCount }: VerifyReport, linesMax: number): string {

@@ -123,7 +123,7 @@ function findings({ path, findings, layers }: VerifyReport, redaction: Redaction
   const more = items.splice(FINDINGS_EXPANDED);
   return markup`${list(items)}${more.length > 0 && collapsed(plural(more.length, 'more finding'), list(more))}
     <p class="note">${count > FINDINGS_SHOWN && `${withCommas(count - FINDINGS_SHOWN)} more are not listed. `}
-    For the full messages, run <code>etcdkit verify ${pathArgument(path)}</code></p>`;
+    For the full messages, run <code>etcdkit verify ${pathArgument(path)} --verbose</code></p>`;
 }
 
 function differences(

@@ -62,7 +62,7 @@ test('fails after the timeout and names the lock holder', { skip }, async (t) =>
     assert.ok(error instanceof RefusedError);
     assert.equal(error.code, 'lock.held');
     assert.ok(error.message.includes(`locked by process ${pid}`), error.message);
-    assert.match(error.hint!, /etcdctl/);
+    assert.match(error.hint!, /etcdkit ctl defrag/);
     return true;
   });
   const tookMs = performance.now() - began;

@@ -111,7 +111,7 @@ describe('rejects', () => {
           error.upstream!,
           /^snapshot file integrity check failed\. \d+ errors found\.\npage \d: page \d has a header with id/,
         );
-        assert.deepEqual([error.where?.file, error.hint], [path, `etcdkit snapshot verify ${path}`]);
+        assert.deepEqual([error.where?.file, error.hint], [path, `etcdkit verify ${path}`]);
         return true;
       }),
     );

@@ -39,7 +39,10 @@ test('treats a SHA-256 mismatch as damage, but as a warning under --compat', () 
     closeSync(fd);
 
     const native = runProgram(['snapshot', 'status', path]);
-    assert.equal(native.stdout, '60bde843, 19, 12, 41 kB, 3.6.0\n');
+    assert.match(
+      native.stdout,
+      /^hash +60bde843\nrevision +19\ntotal keys +12\ntotal size +41 kB\nversion +3.6.0\n$/,
+    );
     assert.match(native.stderr, /^Error: .*SHA-256/);
     assert.equal(native.exitCode, 3);
 

@@ -82,7 +82,7 @@ test('reports the location of a malformed row', async (t) => {
   const report = await check(dataDir, '3.7');
   assert.equal(report.findings[0]?.code, 'schema.membership');
   assert.match(labelWhere(report.findings[0].where).field!, /bucket members, key "4d"/);
-  assert.equal(report.findings[0].hint, `etcdkit snapshot verify ${dataDir}`);
+  assert.equal(report.findings[0].hint, `etcdkit verify ${dataDir}`);
 });
 
 test('suggests a membership fix that depends on the source version', async (t) => {
@@ -137,5 +137,5 @@ test('reports damage in the key bucket', async (t) => {
   const [finding] = (await check(path, '3.7')).findings;
   assert.equal(finding?.severity, 'lossy');
   assert.equal(labelWhere(finding.where).unit, 'page 4');
-  assert.match(finding.hint!, /^etcdkit snapshot verify /);
+  assert.match(finding.hint!, /^etcdkit verify /);
 });

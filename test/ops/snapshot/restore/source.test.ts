@@ -76,7 +76,7 @@ describe('the digest', () => {
         assert.ok(error instanceof CorruptError);
         assert.equal(error.code, 'backup.digest', error.message);
         assert.equal(error.upstream, `expected sha256 ${list(bytes.subarray(-32))}, got ${list(actual)}`);
-        assert.equal(error.hint, `etcdkit snapshot verify ${path}`);
+        assert.equal(error.hint, `etcdkit verify ${path}`);
       }
     }
   });
@@ -112,7 +112,7 @@ describe('damage that the digest does not show', () => {
       assert.match(error.code, /^mvcc\./);
       assert.equal(
         error.hint,
-        `etcdkit recover ${path} shows all losses; --accept-loss restores what is left`,
+        `to see all losses: etcdkit recover ${path}\n--accept-loss restores what is left`,
       );
     }
   });
