@@ -6,10 +6,11 @@ import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket, isIP, type Socket } from 'node:net';
 import { basename } from 'node:path';
-import { connect as connectTls, DEFAULT_CIPHERS } from 'node:tls';
+import { connect as connectTls, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import { isFile } from '../bytes/disk/directory.ts';
 import { UsageError } from '../errors.ts';
 import { systemAuthorities } from '../format/tls/files.ts';
+import { certificatesIn, isIssuedForServer, mayGoTrust } from '../format/tls/trust.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { formatTimeout } from '../rpc/timeout.ts';
 import { type CallOptions, ClientStream, UnsentError } from './client-stream.ts';
@@ -90,10 +91,21 @@ export class Channel {
    * UNAVAILABLE on failure.
    */
   static async connect(endpoint: string, options: ChannelOptions = {}): Promise<Channel> {
+    try {
+      return await Channel.#connect(endpoint, options);
+    } catch (error) {
+      const cause = (error as Error).cause as NodeJS.ErrnoException | undefined;
+      if (!mayGoTrust(cause?.code)) throw error;
+      return await Channel.#connect(endpoint, options, cause);
+    }
+  }
+
+  /** With `rejection`, the certificate is checked by Go's rules instead of OpenSSL's, before any call is sent. */
+  static async #connect(endpoint: string, options: ChannelOptions, rejection?: Error): Promise<Channel> {
     const target = parseEndpoint(endpoint);
     const { timeoutMs = CONNECT_TIMEOUT_MS, signal } = options;
     signal?.throwIfAborted();
-    const socket = openSocket(target, options.tls);
+    const socket = openSocket(target, rejection ? { ...options.tls, isInsecure: true } : options.tls);
     const session = connect(target.authority, {
       maxSessionMemory: SESSION_MEMORY_MB,
       settings: { initialWindowSize: STREAM_WINDOW, enablePush: false },
@@ -114,7 +126,10 @@ export class Channel {
           reject(new UnsentError(`cannot connect to ${endpoint}: ${why}`, cause));
         session.on('connect', () => session.setLocalWindowSize(CONNECTION_WINDOW));
         // Wait for SETTINGS: any TCP server accepts the connection, but only an HTTP/2 server sends that frame.
-        session.once('remoteSettings', () => resolve());
+        session.once('remoteSettings', () => {
+          if (rejection && !isTrustedByGo(socket, target, options.tls)) fail(describe(rejection), rejection);
+          else resolve();
+        });
         session.once('error', (error: Error) => fail(describe(error), error));
         session.once('close', () => {
           const cause = new ClosedByServerError('the server closed the connection');
@@ -245,11 +260,11 @@ function defaultAuthorities(): string[] {
   return [...systemAuthorities(), ...(isFile(extra) ? [readFileSync(extra, 'utf8')] : [])];
 }
 
-function openSocket({ to, isSecure }: Target, tls: ChannelTls = {}): Socket {
+function openSocket(target: Target, tls: ChannelTls = {}): Socket {
+  const { to, isSecure } = target;
   if (!isSecure) return connectSocket({ ...to, noDelay: true });
   const { ca, cert, key, isInsecure } = tls;
-  // For a socket, etcdctl expects its file name in the certificate, without a port.
-  const host = 'host' in to ? to.host : basename(to.path).replace(/:\d+$/, '');
+  const host = serverNameOf(target);
   return connectTls({
     ...to,
     host,
@@ -262,6 +277,16 @@ function openSocket({ to, isSecure }: Target, tls: ChannelTls = {}): Socket {
     rejectUnauthorized: !isInsecure,
   });
 }
+
+function isTrustedByGo(socket: Socket, target: Target, { ca }: ChannelTls = {}): boolean {
+  const authorities = certificatesIn(ca ?? defaultAuthorities().join('\n'));
+  const leaf = (socket as TLSSocket).getPeerX509Certificate();
+  return isIssuedForServer(leaf, { host: serverNameOf(target), authorities });
+}
+
+/** For a socket, etcdctl expects its file name in the certificate, without a port. */
+const serverNameOf = ({ to }: Target): string =>
+  'host' in to ? to.host : basename(to.path).replace(/:\d+$/, '');
 
 /** Throws `UsageError` if the endpoint is malformed. */
 export function parseEndpoint(endpoint: string): Target {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
@@ -218,6 +219,23 @@ describe('connecting', () => {
     await new Promise<void>((resolve) => void secure.listen(path, resolve));
     for (const ca of [authority.cert, identity.cert])
       await (await openChannel(`unixs://${path}`, { tls: { ca } })).close();
+  });
+
+  test('trusts a certificate with the subject of its CA, but only from that CA', async (t) => {
+    const under = await serverUnderTest();
+    t.after(() => under.end());
+    const [authority, other] = [await Authority.create('etcd'), await Authority.create('etcd')];
+    const identity = await authority.issue({ commonName: 'etcd', names: ['etcd.sock'] });
+    const secure = createTlsServer({ ...identity, ALPNProtocols: ['h2'] }, (socket) =>
+      under.server.accept(socket),
+    );
+    t.after(() => secure.close());
+    const path = join(scratch(t), 'etcd.sock');
+    await new Promise<void>((resolve) => void secure.listen(path, resolve));
+    await (await openChannel(`unixs://${path}`, { tls: { ca: authority.cert } })).close();
+    await assert.rejects(openChannel(`unixs://${path}`, { tls: { ca: other.cert } }), /self-signed/);
+    symlinkSync(path, `${path}2`);
+    await assert.rejects(openChannel(`unixs://${path}2`, { tls: { ca: authority.cert } }));
   });
 
   test('rejects an invalid endpoint', async () => {

@@ -11,6 +11,7 @@ import { ToolError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
 import { decodeMember, type Member } from '../../format/proto/member-json.ts';
+import { isIssuedForServer, mayGoTrust } from '../../format/tls/trust.ts';
 import { addressOf } from '../../format/urls.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
@@ -97,15 +98,21 @@ async function askOnce(
       : requestHttp(options, resolve);
     sent.on('error', reject).end(question.body);
   });
-  const { authorizationError } = response.socket instanceof TLSSocket ? response.socket : {};
+  const host = address.kind === 'tcp' ? address.host : '';
+  const distrust =
+    authorities && response.socket instanceof TLSSocket
+      ? distrustOf(response.socket, { host, authorities: authorities.certificates })
+      : undefined;
   let body = '';
   for await (const chunk of response.setEncoding('utf8')) if ((body += chunk).length > BODY_BYTES_MAX) break;
   const clusterId = response.headers['x-etcd-cluster-id'] as string | undefined;
-  return {
-    body,
-    clusterId,
-    distrust: authorities && authorizationError ? String(authorizationError) : undefined,
-  };
+  return { body, clusterId, distrust };
+}
+
+function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServer>[1]): string | undefined {
+  const code: unknown = socket.authorizationError;
+  const isTrusted = !code || (mayGoTrust(code) && isIssuedForServer(socket.getPeerX509Certificate(), trust));
+  return isTrusted ? undefined : String(socket.authorizationError);
 }
 
 /** Returns the answer, and the rejection of the first pair if a later one was needed. */
