@@ -29,7 +29,7 @@ export type ManifestFault =
   | { kind: 'missing' }
   /** `isCertain` is false if the name of the file suggests an old copy. */
   | { kind: 'moved'; isCertain: boolean }
-  /** `isCertain` is false if the manifests use different data, and none of it is in use. */
+  /** `isCertain` is false if another manifest may have the current data. */
   | { kind: 'doubled'; others: string[]; isCertain: boolean };
 
 /** The commands that control etcd. */

@@ -125,5 +125,6 @@ function withoutSecrets(text: string): string {
     .replaceAll(/-----BEGIN.*|K10[\da-f]+::\S+/gs, '***')
     .replaceAll(/((?:token|password|secret)[\w-]*"?(?:=|":\s*))\S+/gi, '$1***')
     .replaceAll(/(invalid (?:boolean )?value )".*?"/g, '$1"***"')
-    .replaceAll(/\/\/[^\s/]+@/g, '//***@');
+    .replaceAll(/\/\/[^\s/]+@/g, '//***@')
+    .replaceAll(/(https?:\/\/[^\s/"]+)\/[^\s"]{20,}/g, '$1/***');
 }

@@ -4,6 +4,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { Pacer } from '../bytes/work/pacer.ts';
+import type { VerifyReport } from '../check/report.ts';
 import { verify } from '../check/verify.ts';
 import { ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
@@ -66,14 +67,8 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   if (context.signal) setMaxListeners(0, context.signal);
   const facts = await gatherFacts(host, gathering);
   const hasData = facts.data.wal !== 'absent' || (facts.data.schema?.consistentIndex ?? 0) > 0;
-  if (!facts.isRunning && hasData && !explainsExit(diagnose(facts))) {
-    const { signal, progress } = context;
-    facts.verify = await verify(dataDirOf(host), {
-      walDir: settingPath(host, 'wal-dir'),
-      signal,
-      progress: progress?.('verifying'),
-    });
-  }
+  if (!facts.isRunning && hasData && !explainsExit(diagnose(facts)))
+    facts.verify = await verifyFiles(facts, context);
   // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
   const early = diagnose(facts);
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
@@ -114,6 +109,24 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
   const first = await ask();
   // A compaction that is still running changes the hash of some versions.
   facts.hashes = new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
+  if (!isOutvoted(facts.hashes, ownId) || (isLarge && facts.isRunning)) return;
+  // Members with one history apply the same entries, so one that has applied its own correctly is not corrupt.
+  const { damageCount, facts: found } = facts.verify ?? (await verifyFiles(facts, context));
+  facts.isConfirmedByWal = damageCount === 0 && found.keysCompared === 'all';
+}
+
+/** Returns whether every other member has a comparable hash that differs from this member's. */
+function isOutvoted(hashes: ReadonlyMap<bigint, RevisionHash>, ownId: bigint): boolean {
+  const own = hashes.get(ownId);
+  const others = [...hashes.values()].filter((one) => one !== own);
+  const differs = ({ hash, compactRevision }: RevisionHash): boolean =>
+    hash !== own?.hash && compactRevision === own?.compactRevision;
+  return others.length > 0 && others.every(differs);
+}
+
+function verifyFiles({ host }: HostFacts, { signal, progress }: Context): Promise<VerifyReport> {
+  const walDir = settingPath(host, 'wal-dir');
+  return verify(dataDirOf(host), { walDir, signal, progress: progress?.('verifying') });
 }
 
 async function hashStored(

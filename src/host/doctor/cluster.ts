@@ -85,7 +85,9 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
   const isAcceptedElsewhere = facts.peers.some(({ members, failure }) => members && !failure);
   return others.flatMap((member) => {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
-    if (answers.some((one) => one.clusterId === clusterId && one.distrust === undefined)) return [];
+    const isPresent = ({ clusterId: id, distrust }: Peer): boolean =>
+      id !== undefined && id === (clusterId ?? id) && distrust === undefined;
+    if (answers.some(isPresent)) return [];
     const { url = member.peerUrls[0], failure, distrust, clusterId: other } = answers[0] ?? {};
     const reason =
       distrust !== undefined
@@ -120,11 +122,13 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
 }
 
 /** Returns the evidence that this member may have writes which the cluster lacks, if there is any. */
-export function evidenceOfLaterWrites({ data, own }: HostFacts, cluster: ClusterView): string | undefined {
+export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
+  const { data, own } = facts;
   const revision = own.metrics?.revision ?? data.revision ?? 0;
   const revisions = cluster.peers.flatMap(({ metrics }) => metrics?.revision ?? []);
   if (revisions.length > 0 && revision > Math.max(...revisions))
     return `it is at revision ${revision}, and the others only at ${Math.max(...revisions)}`;
+  if (facts.isConfirmedByWal) return 'their hashes differ, although its own WAL confirms each of its keys';
   // The same settings give a cluster that is created again the same ids.
   const isForgotten =
     data.wal === 'used' && cluster.own !== undefined && cluster.own.name !== '' && !hasStarted(cluster.own);

@@ -40,6 +40,8 @@ import {
 
 /** Limit on the guessed URLs that are asked. */
 const CALLERS_MAX = 32;
+/** Time after which a member that keeps starting and ending counts as stopped. */
+const REPEAT_MS_MAX = 3000;
 
 export interface Peer extends PeerAnswer {
   /** Its entry in its own list of members. */
@@ -93,6 +95,8 @@ export interface HostFacts {
   runs: LoggedRun[];
   /** Hashes at one revision, by member id. Absent if they were not compared. */
   hashes?: Map<bigint, RevisionHash>;
+  /** Whether the WAL confirms every key of the database. It is checked only if the hashes differ. */
+  isConfirmedByWal?: boolean;
   /** The full check of the files. Absent if it was not needed. */
   verify?: VerifyReport;
 }
@@ -121,7 +125,27 @@ export function accessOf(
   };
 }
 
+/** Gathers again while etcd starts or ends meanwhile, because the facts would mix two of its runs. */
 export async function gatherFacts(host: Host, options: GatherOptions): Promise<HostFacts> {
+  const endMs = Date.now() + REPEAT_MS_MAX;
+  for (;;) {
+    const facts = await gatherOnce(host, options);
+    const after = facts.machine && (await readMachine(host));
+    if (!after || haveSameProcesses(facts.machine!, after)) return facts;
+    if (Date.now() < endMs && !options.signal?.aborted) continue;
+    const machine = { ...after, pid: undefined, portHolders: [], lockHolder: undefined };
+    return { ...facts, machine, isRunning: false, own: {} };
+  }
+}
+
+function haveSameProcesses(a: MachineFacts, b: MachineFacts): boolean {
+  const textOf = ({ pid, portHolders, lockHolder }: MachineFacts): string =>
+    JSON.stringify([pid, portHolders, lockHolder]);
+  return textOf(a) === textOf(b);
+}
+
+async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts> {
+  const machine = host.root.isForeign ? undefined : await readMachine(host);
   const pairs = readPairFiles(host);
   const paths = { memberDir: join(dataDirOf(host), MEMBER_DIRECTORY), walDir: hostWalDirOf(host) };
   const summary = readMemberSummary(paths);
@@ -130,7 +154,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
   const data: MemberSummary = copiedFrom ? anonymous : summary;
   const listed = data.schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
   const storedUrls = listed.length > 0 ? listed : listPastPeerUrls(paths);
-  const machine = host.root.isForeign ? undefined : await readMachine(host);
+
   const stored = data.schema?.members.find(({ id }) => id === data.memberId)?.peerUrls ?? [];
   const isAdvertised = host.settings.values.has('initial-advertise-peer-urls') || stored.length === 0;
   const ownUrls = [
@@ -189,7 +213,10 @@ function findOtherOwner({ settings }: Host, { schema, memberId }: MemberSummary)
   const owner = schema?.members.find(({ id }) => id === memberId);
   const isThisHost = (member: Member): boolean =>
     member.name === name && member.peerUrls.some((url) => urls.includes(url));
-  return owner && !isThisHost(owner) && schema!.members.some(isThisHost) ? owner : undefined;
+  const listened = settingList(settings, 'listen-peer-urls');
+  // etcd ignores its name and its advertised peer URLs once it has a WAL.
+  const isOwn = owner?.peerUrls.some((url) => listened.includes(url));
+  return owner && !isOwn && !isThisHost(owner) && schema!.members.some(isThisHost) ? owner : undefined;
 }
 
 function askOwnPeerPort({ settings }: Host, access: ProbeAccess): Promise<PeerAnswer> {

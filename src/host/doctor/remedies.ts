@@ -17,6 +17,7 @@ import {
   nameOfMember,
   obstacleToReplacing,
   ownNameOf,
+  quorumOf,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 
@@ -174,8 +175,12 @@ export function replaceSteps(
   if (obstacle !== undefined) {
     return [
       step(`Keep the files of this member: ${obstacle}. Run etcdkit doctor on the other hosts.`),
-      step('When the others have a leader, check again', doctorCommand(facts)),
-      step('If they are lost for good, follow docs/recovery/quorum-lost.md.'),
+      step('When all others answer with a leader, check again', doctorCommand(facts)),
+      step(
+        cluster && endpointsOfOthers(cluster).length >= quorumOf(cluster.members)
+          ? 'The cluster still has a quorum. If several members are lost for good, replace them one at a time, as in docs/recovery/corrupt-member.md.'
+          : 'If they are lost for good, follow docs/recovery/quorum-lost.md.',
+      ),
     ];
   }
   // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
@@ -263,7 +268,7 @@ export function recoverSteps(facts: HostFacts): RemedyStep[] {
   return [
     ...stopSteps(facts),
     step(
-      'Save what is left. Add any backups to the command',
+      'Save what is left. Add any backups to the command. If it exits with 3, read what is lost, and go on',
       `etcdkit recover ${dataDir}${flags} -o rescued.db`,
     ),
     step(

@@ -128,7 +128,10 @@ export function readStaticPod(root: Root): Host[] {
     hostAt(root, path, {
       kind: 'doubled',
       others,
-      isCertain: new Set(candidates.map(databaseOf)).size === 1,
+      // The kubelet can have started an empty member from the wrong manifest, so use proves nothing about other data.
+      isCertain: loaded
+        .map(databaseOf)
+        .every((one) => one === databaseOf(path) || (used.length > 0 && !isThere(one))),
     }),
   ];
 }

@@ -15,6 +15,7 @@ import { RANCHER_UNITS, type RancherKind, rancherServerDirectory } from '../../h
 import type { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput } from '../../input/input.ts';
+import { recognise } from '../../member/paths.ts';
 import { readOpenedState } from '../../state/state.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { verifyOpened } from './verify.ts';
@@ -42,6 +43,8 @@ export async function planHandover(
   const { kind, root } = options;
   using input = await openInput(path, {}, context);
   const recover = `${recoverCommand(path, undefined)} -o rescued.db`;
+  // A mistyped path is not a directory that needs a recovery.
+  if (!input.isDirectory && !input.isFile) recognise(input.path, input);
   const report = input.isFile ? await input.withDisplayPaths(verifyOpened(input)) : undefined;
   const damage = report?.findings.find(countsAsDamage);
   if (damage)
