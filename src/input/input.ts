@@ -234,6 +234,8 @@ export class OpenedInput implements Disposable {
   readonly manifest: Manifest | undefined;
   /** Whether the input already ends at the time in `until`, so that the caller must not look for that time. */
   readonly isAtTime: boolean;
+  /** The highest revision of a folder of gardener, also after `until` or a gap. It is 0 for other inputs. */
+  readonly highestRevision: number;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
   readonly walDir: string | undefined;
   /** The bbolt file that is read instead of a LevelDB. */
@@ -257,6 +259,7 @@ export class OpenedInput implements Disposable {
     this.archivePath = scratch?.archivePath;
     this.manifest = scratch?.manifest;
     this.isAtTime = scratch?.isAtTime ?? false;
+    this.highestRevision = scratch?.highestRevision ?? 0;
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;

@@ -1,5 +1,5 @@
 /** Turns one input into plain local files, in a temporary directory that belongs to it. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { disposableList } from '../bytes/closing.ts';
 import { isDirectory } from '../bytes/disk/directory.ts';
 import { humanizeBytes } from '../bytes/text/humanize.ts';
@@ -11,6 +11,7 @@ import type { Context } from './context.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { gardenerPartsOf } from './gardener/files.ts';
 import type { MergeJob, MergeOptions, PlainFile } from './gardener/merge.ts';
+import { parseGardenerName } from './layouts.ts';
 import type { LevelCopy } from './level.ts';
 import type { Manifest } from './manifest.ts';
 import { DisplayNames } from './names.ts';
@@ -46,6 +47,8 @@ export class Scratch implements Disposable {
   manifest: Manifest | undefined;
   /** Whether the deltas of gardener were applied only up to the time in `until`. */
   isAtTime = false;
+  /** The highest revision in the names of gardener's files. */
+  highestRevision = 0;
   /** The full backups of gardener that were unpacked. */
   readonly #parts = disposableList<Scratch>();
   readonly #directory: ScratchDirectory;
@@ -136,6 +139,10 @@ export class Scratch implements Disposable {
     this.names.add(output, this.name);
     this.path = path;
     this.damage.push(...findings);
+    this.highestRevision = options.parts.reduce(
+      (highest, { name }) => Math.max(highest, parseGardenerName(basename(name))?.revision ?? 0),
+      0,
+    );
     this.isAtTime = options.until !== undefined && 'timeMs' in options.until;
   }
 

@@ -155,7 +155,7 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   try {
     // A LevelDB has no SHA-256, but the checksum of each row has been verified.
     const report = await restoreBackup(
-      { path },
+      { path, original: input.highestRevision > 0 && input.damage.some(countsAsDamage) ? input : undefined },
       input.level ? { ...options, isHashCheckSkipped: true } : options,
       context,
     );
@@ -184,7 +184,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =
     options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
-  const original = options.until || input.isDirectory ? input : undefined;
+  const original = options.until || input.isDirectory || input.highestRevision > 0 ? input : undefined;
   const members = original && (await readDirectoryCluster(original))?.members;
   const report = await restoreBackup(
     { path: recovered.output, original, members, isAudited: true },

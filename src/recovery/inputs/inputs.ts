@@ -134,7 +134,8 @@ export class RecoveryInputs implements Disposable {
       const file = await InputDatabase.open(path, undefined, pacer);
       if (isNamedAsBackup(name) && file.live && !file.hasDigest)
         this.warnings.push(`${name} is named like a backup, but has lost its SHA-256`);
-      this.#ends.push({ name, revision: file.live?.isOpenEnded === false ? file.live.revision : undefined });
+      const revision = file.live?.isOpenEnded === false ? file.live.revision : undefined;
+      this.#ends.push({ name, revision: revision && Math.max(revision, input.highestRevision) });
       return void this.databases.push(file);
     }
     if (!input.isFile) this.#watch(input);

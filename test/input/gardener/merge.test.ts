@@ -7,6 +7,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import { compareMembers } from '../../../src/ops/inspect/compare.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { BUMP_MARGIN } from '../../../src/ops/snapshot/restore/bump.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import type { Until } from '../../../src/state/until.ts';
 import {
@@ -351,6 +352,17 @@ test('reads a revision from the newest history, not from the deltas before a res
     records.map(([, value]) => value.includes('payload')),
     [true, true, true, true],
   );
+});
+
+test('bumps above the revisions after --until, and above those behind a gap', async (t) => {
+  const last = BUMP_MARGIN + 50;
+  const folder = folderOf(t, full(3), delta(4, 6), later(delta(last, last)));
+  for (const options of [{ until: { revision: 5 } }, { acceptsLoss: true }]) {
+    const target = { dataDir: join(scratch(t), 'data') };
+    const { bump } = await restoreSnapshot(folder, { target, bump: 'auto', ...options }, context);
+    assert.ok(bump!.newRevision > last);
+  }
+  assert.deepEqual((await recover([folder], { until: { revision: 5 } }, context)).laterPaths, [folder]);
 });
 
 test('writes the rows of a compacted cluster, and a row for each new lease', async (t) => {

@@ -173,7 +173,8 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
     );
   const { recoverOpened } = await import('../../recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDataError);
-  return { path, revision: plan?.revision ?? 1, isLowerBound: (plan?.verdict ?? 'PARTIAL') === 'PARTIAL' };
+  const revision = Math.max(plan?.revision ?? 1, input.highestRevision);
+  return { path, revision, isLowerBound: (plan?.verdict ?? 'PARTIAL') === 'PARTIAL' };
 }
 
 function isBeyondRange(input: OpenedInput): boolean {
