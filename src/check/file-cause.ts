@@ -15,6 +15,7 @@ import {
   PAGE_SIZE_MIN,
 } from '../format/bolt/layout.ts';
 import { hasMagic, isPageSize, prefixSizeOf, readMetas } from '../format/bolt/meta.ts';
+import { SECTOR_SIZE } from '../format/wal/layout.ts';
 import { BUCKETS } from '../store/schema/buckets.ts';
 
 const CR = 0x0d;
@@ -63,7 +64,7 @@ export async function assertBinaryCopy({ path, isUnpacked }: SuspectFile, pacer:
 /** Returns whether the first sector is zero. No compression or encryption begins like that. */
 export function beginsWithZeros(path: string): boolean {
   using source = openFile(path);
-  return readAt(source, 0, Math.min(PAGE_SIZE_MIN, source.size)).every((byte) => byte === 0);
+  return readAt(source, 0, Math.min(SECTOR_SIZE, source.size)).every((byte) => byte === 0);
 }
 
 /** Yields the file in chunks that never split a CRLF pair. */

@@ -121,10 +121,10 @@ async function withForeignFormat(
   { signal, needsDigest }: VerifyOptions,
 ): Promise<ToolError> {
   if (error.code !== 'bolt.meta.none' || error.affects || memberDir !== undefined) return error;
-  if (needsDigest && beginsWithZeros(database)) return error;
+  const named = containerOfName(database)?.what;
+  if ((needsDigest || named) && beginsWithZeros(database)) return error;
   if (await hasDatabaseRemains(database, new Pacer({ signal }))) return error;
   const { code, message, where = {} } = error;
-  const named = containerOfName(database)?.what;
   const cause = named
     ? `is named like ${named}, but its start is damaged or encrypted`
     : 'is not data of etcd, or is encrypted';

@@ -126,7 +126,8 @@ export async function listBackups(path: string, options: ListOptions, context: C
   try {
     const { folder, object } = await locate(path, context);
     if (!folder || folder.isMember) {
-      const backups = [{ path, sizeBytes: object?.sizeBytes, modifiedMs: object?.modifiedMs }];
+      const { sizeBytes, modifiedMs } = object ?? (folder && (await statRemoteDatabase(path, context))) ?? {};
+      const backups = [{ path, sizeBytes: object && sizeBytes, modifiedMs }];
       const beside = backupIn(folder);
       return { path, isFolder: beside.length > 0, backups: [...backups, ...beside], skipped: [] };
     }
@@ -138,6 +139,19 @@ export async function listBackups(path: string, options: ListOptions, context: C
     if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
     return { path, isFolder: path.endsWith('/'), backups: [], skipped: [], error };
   }
+}
+
+/** A prefix in S3 has no time, so that of the database stands for a data directory. */
+async function statRemoteDatabase(
+  folder: string,
+  context: Context,
+): Promise<Pick<FolderEntry, 'sizeBytes' | 'modifiedMs'> | undefined> {
+  if (!isS3Url(folder)) return undefined;
+  const { statObject } = await import('./s3/read.ts');
+  return (
+    (await statObject(childOf(folder, 'member/snap/db'), context)) ??
+    (await statObject(childOf(folder, 'snap/db'), context))
+  );
 }
 
 async function loadMatcher(globs: readonly string[] = []): Promise<Walk['isExcluded']> {

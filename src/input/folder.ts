@@ -3,7 +3,11 @@ import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { listNames, pathExists } from '../bytes/disk/directory.ts';
 import { MemorySource, openFile } from '../bytes/disk/source.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { CorruptError } from '../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
+import { isV2Request } from '../format/proto/request.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { isMemberPart } from '../member/locate.ts';
 import { findMemberDir } from '../member/paths.ts';
@@ -70,14 +74,29 @@ function looksLikeMember(path: string, entries: readonly FolderEntry[]): boolean
 
 async function holdsV2Backup(folder: string, context: Context): Promise<boolean> {
   const path = childOf(folder, MEMBER_DATABASE);
-  // Without a database, only the name tells the folder from a damaged data directory.
-  const isNamed = layoutOfFolder(basename(resolve(folder)), []) !== undefined;
-  if (!isS3Url(path)) return pathExists(path) ? isV2Database(() => openFile(path)) : isNamed;
+  if (!isS3Url(path))
+    return pathExists(path) ? isV2Database(() => openFile(path)) : await hasV2Wal(folder, context);
   const { readObject, statObject } = await import('./s3/read.ts');
-  const { sizeBytes } = (await statObject(path, context)) ?? {};
-  if (sizeBytes === undefined) return isNamed;
+  const { sizeBytes = Infinity } = (await statObject(path, context)) ?? {};
   if (sizeBytes > V2_DATABASE_SIZE_MAX) return false;
   const chunks: Uint8Array[] = [];
   for await (const chunk of readObject(path, context)) chunks.push(chunk);
   return isV2Database(() => new MemorySource(Buffer.concat(chunks)));
+}
+
+/** Returns whether the WAL has no v3 request. A data directory that has only lost its database has some. */
+async function hasV2Wal(folder: string, { signal }: Context): Promise<boolean> {
+  if (layoutOfFolder(basename(resolve(folder)), []) === undefined) return false;
+  const walDir = join(folder, MEMBER_DIRECTORY, WAL_DIRECTORY);
+  if (listNames(walDir).length === 0) return true;
+  const { readUsableWal } = await import('../member/wal-reading.ts');
+  try {
+    const { wal, loss } = await readUsableWal(walDir, new Pacer({ signal }));
+    for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))
+      if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return false;
+    return loss === undefined;
+  } catch (error) {
+    if (error instanceof CorruptError) return false;
+    throw error;
+  }
 }

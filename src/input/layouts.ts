@@ -23,8 +23,9 @@ export interface BackupLayout {
 }
 
 const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
+/** A date, with or without a time of day. It is a lookahead, so that the digits of a host name hide no later date. */
 const DATE_AND_TIME =
-  /(20\d\d)-?(\d\d)-?(\d\d)[T_-](\d\d)[:_-]?(\d\d)[:_-]?(\d\d)(?:\.\d+)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45)(?!\d))?/g;
+  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?([0-2]\d)[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?)?)(?!\d))/g;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -102,14 +103,22 @@ export function isNamedAsBackup(path: string): boolean {
 
 /** Returns the time in the name of a backup or of its folder, in milliseconds since 1970, or NaN. The default zone is UTC. */
 export function timeInName(path: string): number {
-  const name = path.split('/').slice(-2).join('/');
-  const seconds = /-(\d{10})(?:\.[^/]*)?$/.exec(name)?.[1];
+  const [name = '', folder = ''] = path.split('/').toReversed();
+  const seconds = /-(1\d{9})(?:\.[^/]*)?$/.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
-  const [, year, month, day, hour, minute, second, half, zoneHours = '+00', zoneMinutes = '00'] =
-    Array.from(name.matchAll(DATE_AND_TIME)).at(-1) ?? [];
+  // The date of a folder without a time of day does not order the files in it.
+  const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true }) ?? [];
+  const [, , year, month, day, hour = '00', minute = '00', second = '00', half, ...zone] = match;
+  const [zoneHours = '+00', zoneMinutes = '00'] = zone;
   const hours =
     half === undefined ? hour : String((Number(hour) % 12) + (/p/i.test(half) ? 12 : 0)).padStart(2, '0');
   return Date.parse(`${year}-${month}-${day}T${hours}:${minute}:${second}${zoneHours}:${zoneMinutes}`);
+}
+
+/** Returns the last of the longest matches. */
+function longestDateIn(name: string, { needsTime = false } = {}): RegExpExecArray | undefined {
+  const matches = Array.from(name.matchAll(DATE_AND_TIME)).filter((match) => !needsTime || match[5]);
+  return matches.sort((a, b) => a[1]!.length - b[1]!.length).at(-1);
 }
 
 /** Returns the layout of which a folder is a subfolder, if there is one. */

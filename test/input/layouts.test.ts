@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { readFolder } from '../../src/input/folder.ts';
 import { timeInName } from '../../src/input/layouts.ts';
 import { drill } from '../../src/ops/drill.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
@@ -171,6 +172,16 @@ test('checks the backup in a dated copy of a data directory', async (t) => {
     assert.equal(basename((await verifyAll([path])).backups[0]!.path), 'snapshot.db');
 });
 
+test('keeps the WAL of a dated copy of a data directory that has lost its database', async (t) => {
+  const folder = join(
+    writeFiles(scratch(t), { 'etcd-2026-03-02_09:00:00/snapshot.db': BACKUP }),
+    'etcd-2026-03-02_09:00:00',
+  );
+  plantMember(folder);
+  rmSync(join(folder, 'member/snap/db'));
+  assert.equal((await readFolder(folder, context)).isMember, true);
+});
+
 test('checks a file from the future besides the newest', async (t) => {
   const folder = writeFiles(scratch(t), { future: Buffer.alloc(0), new: Buffer.alloc(0) });
   utimesSync(join(folder, 'future'), 2 ** 32, 2 ** 32);
@@ -192,6 +203,22 @@ test('reads a time of day with AM and PM in a name', () => {
     times.map((timeMs) => new Date(timeMs).getUTCHours()),
     [0, 9, 12, 13],
   );
+});
+
+test('reads the usual formats of date in a name', () => {
+  const known = {
+    'etcd-2026-03-02.db': '2026-03-02T00:00:00',
+    'etcd-20260302.db.gz': '2026-03-02T00:00:00',
+    'etcd-2026-03-02-0915.db': '2026-03-02T09:15:00',
+    'etcd-2026030209.db': undefined,
+    'etcd-20260302091507.db': '2026-03-02T09:15:07',
+    'etcd 2026-03-02 09:15:07.db': '2026-03-02T09:15:07',
+    'prod-20240101-2026-03-02T09:15:07Z.snap': '2026-03-02T09:15:07',
+    '2026-01-01T00:00:00Z-1/etcd-2026-03-02.db': '2026-03-02T00:00:00',
+    '2026-03-02/first.db': undefined,
+  };
+  for (const [name, time] of Object.entries(known))
+    assert.equal(timeInName(name), Date.parse(`${time}Z`), name);
 });
 
 test('takes an empty object with the name of a prefix for a folder', async (t) => {
