@@ -320,14 +320,15 @@ test('source files, test titles, test comments and docs use no banned word', () 
   assertNone(lines.filter((line) => BANNED_WORD.test(line)));
 });
 
-test('exported names are unique, except for the verbs of commands', () => {
+test('exported names are unique, except that a command or a library call has the name of its operation', () => {
   const declaration = /^export (?:async |abstract )?(?:function\*?|const|let|class|interface|type) (\w+)/gm;
   const owners = new Map<string, string>();
   const problems: string[] = [];
   for (const { path, text } of SOURCES) {
     const verb = /^cli\/commands\/(?:.*\/)?(.+)\.ts$/.exec(path)?.[1]?.replaceAll('-', '');
     for (const [, name = ''] of text.matchAll(declaration)) {
-      if (name.toLowerCase() === verb) continue;
+      const isWrapped = path.startsWith('ops/') && owners.get(name)?.startsWith('library/');
+      if (name.toLowerCase() === verb || isWrapped) continue;
       if ((owners.get(name) ?? path) !== path) problems.push(`${name}: ${owners.get(name)}, ${path}`);
       owners.set(name, path);
     }
@@ -365,7 +366,8 @@ const TEXT_READERS: Record<string, string> = {
   'server/transport/': "Node's error codes and texts",
   'format/archive/zip-parts.ts': "yauzl's error texts",
   'cli/exit.ts': 'repeated location',
-  'cli/print/verify.ts': 'repeated location',
+  'cli/print/findings.ts': 'repeated location',
+  'cli/print/text.ts': 'a line break before a command',
   'cli/serve/log.ts': 'repeated location',
 };
 
@@ -375,6 +377,7 @@ const REWRITES_TEXT = /\b(?:message|hint|reason|obstacle|warning|what)\??\.(?:re
 /** Files that rewrite only a part which is not our wording. */
 const TEXT_REWRITERS: Record<string, string> = {
   'cli/exit.ts': 'line breaks',
+  'cli/print/text.ts': 'line breaks',
   'input/scratch-directory.ts': 'a temporary path',
   'ops/maintenance/edit/changes.ts': "the prefix of etcd's errors",
 };

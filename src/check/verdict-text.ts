@@ -4,7 +4,7 @@ import { VERSIONS } from '../store/versions.ts';
 import type { VerifyReport } from './report.ts';
 
 /** Returns the facts that limit the use of an undamaged input. */
-export function limitsOf({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
+export function verdictLimitsOf({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
   if (verdict !== 'GOOD' && verdict !== 'GOOD with notes') return [];
   const isMember = kind !== 'unknown' && isDirectoryKind(kind);
   const alarms = (facts.alarms ?? []).map((alarm) =>
@@ -23,7 +23,7 @@ export function limitsOf({ verdict, kind, facts, origin, next }: VerifyReport): 
 /** Returns the verdict with its consequence, such as `GOOD, but read-only after a restore (NOSPACE)`. */
 export function describeVerifyVerdict(report: VerifyReport): string {
   const { verdict, starts, facts } = report;
-  const limits = limitsOf(report);
+  const limits = verdictLimitsOf(report);
   if (limits.length > 0) return `GOOD, but ${limits.join(', and ')}`;
   if (verdict === 'GOOD with notes') return 'GOOD';
   const alarms = facts.alarms?.map((name) => `, alarm ${name} is active`).join('') ?? '';

@@ -2,7 +2,7 @@
 import { UsageError } from '../errors.ts';
 import * as backup from '../ops/backup.ts';
 import * as bundle from '../ops/bundle/create.ts';
-import { containerOfName } from '../ops/bundle/name.ts';
+import { bundleContainerOf } from '../ops/bundle/name.ts';
 import * as drills from '../ops/drill.ts';
 import type { RecoverReport } from '../ops/recover-summary.ts';
 import * as recovery from '../ops/recover.ts';
@@ -18,20 +18,20 @@ import {
   type CallContext,
   contextOf,
   type Duration,
-  type InputOptions,
+  type CommonOptions,
   listOf,
   type MemberOptions,
   millisecondsOf,
   type Point,
   required,
   serverOf,
-  type ServerOptions,
+  type ConnectOptions,
   untilOf,
   versionOf,
 } from './options.ts';
 
 /** The flags of commands that apply a WAL up to a point. */
-export interface ReplayOptions extends InputOptions {
+export interface RecoveryPointOptions extends CommonOptions {
   /** Point to stop at. By default everything is applied. */
   until?: Point | undefined;
   /** Also applies the WAL entries that are not known to be committed. */
@@ -39,7 +39,7 @@ export interface ReplayOptions extends InputOptions {
 }
 
 function recoveryOf(
-  options: ReplayOptions & Pick<RestoreOptions, 'ignoreClusterId' | 'targetVersion'>,
+  options: RecoveryPointOptions & Pick<RestoreOptions, 'ignoreClusterId' | 'targetVersion'>,
   context: CallContext,
 ): RecoveryOptions {
   return {
@@ -51,7 +51,7 @@ function recoveryOf(
 }
 
 /** The flags of `restore`. Pass `allMembers` for a whole cluster, or `dataDir` for one member. */
-export interface RestoreOptions extends ReplayOptions {
+export interface RestoreOptions extends RecoveryPointOptions {
   /** Directory that receives one data directory for each member. */
   allMembers?: string | undefined;
   /** Data directory of the one member. Defaults to `NAME.etcd`. */
@@ -117,7 +117,7 @@ export async function restoreSnapshot(
 }
 
 /** The flags of `recover`. */
-export interface RecoverOptions extends ReplayOptions, MemberOptions {
+export interface RecoverOptions extends RecoveryPointOptions, MemberOptions {
   /** Path of the new backup. Without it, only the plan is made. */
   output?: string | undefined;
   /** Path of a new file that lists every loss and every affected key, as JSON lines. */
@@ -152,7 +152,7 @@ export async function recover(
 }
 
 /** The flags of `save`. Pass either `dataDir` or one endpoint. */
-export interface SaveOptions extends MemberOptions, ServerOptions {
+export interface SaveOptions extends MemberOptions, ConnectOptions {
   /** Path of the new backup. `.gz` is gzip. */
   output: string;
   /** Data directory of a stopped member. */
@@ -185,7 +185,7 @@ export async function saveSnapshot(
 }
 
 /** The flags of `backup`. `endpoints` is required. */
-export interface BackupOptions extends InputOptions, ServerOptions {
+export interface BackupOptions extends CommonOptions, ConnectOptions {
   /** Number of this cluster's backups to keep. By default nothing is removed. */
   keep?: number | undefined;
   /** Public keys of age, `age1…`. */
@@ -213,7 +213,7 @@ export async function takeBackup(
 /** The flags of `drill`. */
 export interface DrillOptions
   extends
-    ReplayOptions,
+    RecoveryPointOptions,
     Pick<RestoreOptions, 'acceptLoss' | 'skipHashCheck' | 'targetVersion'>,
     Pick<RecoverOptions, 'exclude'> {
   /** Path of an etcd program. Defaults to the bundled server. */
@@ -246,7 +246,7 @@ export async function drill(
 }
 
 /** The flags of `bundle create`. With an endpoint, the database comes from that running member. */
-export interface BundleOptions extends MemberOptions, ServerOptions {
+export interface BundleOptions extends MemberOptions, ConnectOptions {
   /** Path of the new bundle, which ends in `.tar.gz`, `.tgz`, `.tar` or `.db.gz`. */
   output: string;
   /** Bundles a damaged input, and records the damage in the manifest. */
@@ -264,7 +264,7 @@ export async function createBundle(
   const own = {
     paths: listOf(inputs),
     to: { file },
-    container: containerOfName(file),
+    container: bundleContainerOf(file),
     server: serverOf(options),
     madeWith: `etcdkit ${VERSION}`,
   };

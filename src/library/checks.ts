@@ -14,18 +14,18 @@ import {
   type CallContext,
   contextOf,
   type Duration,
-  type InputOptions,
+  type CommonOptions,
   listOf,
   type MemberOptions,
   millisecondsOf,
   required,
   serverOf,
-  type ServerOptions,
+  type ConnectOptions,
   versionOf,
 } from './options.ts';
 
 /** The flags of `verify`. With `endpoints`, the input is also compared with that cluster. */
-export interface VerifyOptions extends MemberOptions, ServerOptions {
+export interface VerifySnapshotOptions extends MemberOptions, ConnectOptions {
   /** Checks only the SHA-256 and the meta pages. */
   quick?: boolean | undefined;
   /** Layers to check. Defaults to all. */
@@ -38,7 +38,7 @@ export interface VerifyOptions extends MemberOptions, ServerOptions {
  */
 export async function verifySnapshot(
   input: string,
-  options: VerifyOptions = {},
+  options: VerifySnapshotOptions = {},
   context: CallContext = {},
 ): Promise<VerifyReport> {
   const own = { walDir: options.walDir, layers: options.layers, isQuick: options.quick ?? false };
@@ -58,14 +58,14 @@ export async function verifySnapshot(
  */
 export async function snapshotStatus(
   input: string,
-  options: InputOptions = {},
+  options: CommonOptions = {},
   context: CallContext = {},
 ): Promise<status.StatusReport> {
   return await status.snapshotStatus(input, contextOf(options, context));
 }
 
 /** The flags of `hashkv`. */
-export interface HashKVOptions extends InputOptions {
+export interface HashKVOptions extends CommonOptions {
   /** Revision to hash up to. Defaults to the newest. */
   rev?: number | undefined;
 }
@@ -82,7 +82,7 @@ export async function hashKV(
 /** Compares stopped members or backups, and ranks them. Damage is part of the report. Throws `io.` errors. */
 export async function compareMembers(
   inputs: readonly string[],
-  options: InputOptions = {},
+  options: CommonOptions = {},
   context: CallContext = {},
 ): Promise<compare.CompareReport> {
   return await compare.compareMembers(inputs, contextOf(options, context));

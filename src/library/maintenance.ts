@@ -11,20 +11,20 @@ import type { SupportedVersion } from '../store/versions.ts';
 import {
   type CallContext,
   contextOf,
-  type InputOptions,
+  type CommonOptions,
   listOf,
   lockTimeoutOf,
   type MemberOptions,
   type PointOptions,
   required,
   serverOf,
-  type ServerOptions,
+  type ConnectOptions,
   untilOf,
 } from './options.ts';
-import { keyRangeOf } from './reading.ts';
+import { scanRangeOfKey } from './reading.ts';
 
 /** The flags of `defrag`. A data directory is replaced by default. A file needs `output` or `inPlace`. */
-export interface DefragOptions extends InputOptions {
+export interface DefragOptions extends CommonOptions {
   /** Path of the new database. */
   output?: string | undefined;
   /** Replaces the input after the result has been verified. */
@@ -44,7 +44,7 @@ export async function defragment(
 }
 
 /** The flags of `edit`. At least one change is required. */
-export interface EditOptions extends MemberOptions {
+export interface EditDatabaseOptions extends MemberOptions {
   /** Path of the new backup. A dry run needs none. */
   output?: string | undefined;
   /** Drops the history before this revision, or with `true` all of it. */
@@ -73,7 +73,7 @@ export interface EditOptions extends MemberOptions {
  */
 export async function editDatabase(
   input: string,
-  options: EditOptions,
+  options: EditDatabaseOptions,
   context: CallContext = {},
 ): Promise<edit.EditReport> {
   const { output, walDir, compact, password, dryRun: isDryRun, acceptLoss: acceptsLoss } = options;
@@ -149,7 +149,7 @@ export async function convert(
 }
 
 /** The flags of `kv restore`. `endpoints` is required. */
-export interface RestoreKeysOptions extends MemberOptions, PointOptions, ServerOptions {
+export interface RestoreKeysOptions extends MemberOptions, PointOptions, ConnectOptions {
   /** Restores all keys that begin with the key. */
   prefix?: boolean | undefined;
   /** Condition for writing a key. Defaults to `absent`. `unchanged` needs `previewRev`. */
@@ -180,7 +180,7 @@ export async function restoreKeys(
     dryRun: isDryRun = false,
   } = options;
   const own = {
-    range: keyRangeOf(key, options),
+    range: scanRangeOfKey(key, options),
     server: required('endpoints', serverOf(options)),
     record: required('record', options.record),
     until: untilOf(options, context),

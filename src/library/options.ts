@@ -20,7 +20,7 @@ export type Duration = number | string;
 export type Point = number | string | Date;
 
 /** The flags of every command that reads files. */
-export interface InputOptions {
+export interface CommonOptions {
   /** Paths of files with secret keys of age, for encrypted inputs. */
   identity?: string | readonly string[] | undefined;
   /** Time to wait for a file lock (10 s by default) or for a silent S3 server (30 s). 0 waits forever. */
@@ -28,7 +28,7 @@ export interface InputOptions {
 }
 
 /** The flags of commands that read a member. */
-export interface MemberOptions extends InputOptions {
+export interface MemberOptions extends CommonOptions {
   /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;
 }
@@ -48,7 +48,7 @@ export interface DamageOptions {
 }
 
 /** The flags for a connection to a running cluster. No environment variable is read. */
-export interface ServerOptions {
+export interface ConnectOptions {
   /** Client URLs of the members, as a list or separated by commas. */
   endpoints?: string | readonly string[] | undefined;
   /** Path of the PEM file with the CA certificates. */
@@ -78,10 +78,10 @@ export function millisecondsOf(duration: Duration | undefined): number | undefin
   throw new UsageError('usage', `${JSON.stringify(duration)} is not a duration such as 500ms, 26h or 7d`);
 }
 
-export const lockTimeoutOf = ({ timeout }: InputOptions): number =>
+export const lockTimeoutOf = ({ timeout }: CommonOptions): number =>
   millisecondsOf(timeout) ?? LOCK_TIMEOUT_MS;
 
-export function contextOf({ identity, timeout }: InputOptions, given: CallContext): Context {
+export function contextOf({ identity, timeout }: CommonOptions, given: CallContext): Context {
   const { log, ...rest } = given;
   const access = {
     identities: listOf(identity).flatMap(readIdentities),
@@ -98,7 +98,7 @@ export function untilOf({ until, rev }: PointOptions, { notice }: CallContext): 
 }
 
 /** Returns undefined without an endpoint. */
-export function serverOf(options: ServerOptions): EndpointOptions | undefined {
+export function serverOf(options: ConnectOptions): EndpointOptions | undefined {
   const [endpoint, ...fallbacks] = listOf(options.endpoints)
     .flatMap((one) => one.split(','))
     .filter(Boolean);

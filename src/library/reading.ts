@@ -21,7 +21,7 @@ import {
   type CallContext,
   contextOf,
   type DamageOptions,
-  type InputOptions,
+  type CommonOptions,
   type MemberOptions,
   type Point,
   type PointOptions,
@@ -62,14 +62,14 @@ function storedKeyOf({
 }
 
 /** Returns the range of one key, or of all keys with a prefix. */
-export function keyRangeOf(key: string, { prefix }: { prefix?: boolean | undefined }): ScanRange {
+export function scanRangeOfKey(key: string, { prefix }: { prefix?: boolean | undefined }): ScanRange {
   const from = Buffer.from(key);
   const to = prefix ? prefixEnd(from) : Buffer.concat([from, Buffer.of(0)]);
   return { from, ...(to.length > 0 && { to }) };
 }
 
 /** The flags of `kv get`. */
-export interface KeysOptions extends MemberOptions, PointOptions, DamageOptions {
+export interface GetKeysOptions extends MemberOptions, PointOptions, DamageOptions {
   /** Selects all keys that begin with the key. An empty key then selects all. */
   prefix?: boolean | undefined;
 }
@@ -78,7 +78,7 @@ export interface KeysOptions extends MemberOptions, PointOptions, DamageOptions 
 export function getKeys(
   input: string,
   key: string,
-  options: KeysOptions = {},
+  options: GetKeysOptions = {},
   context: CallContext = {},
 ): AsyncIterable<StoredKey> {
   return listing(options, (give, sink) => {
@@ -95,7 +95,7 @@ export function getKeys(
         disk: full.disk,
         pacer,
         report: state.report,
-        range: keyRangeOf(key, options),
+        range: scanRangeOfKey(key, options),
       });
       for (const entry of directory.live()) {
         if (!(await give(storedKeyOf({ ...entry, value: [state.valueOf(entry)] })))) return;
@@ -113,7 +113,7 @@ function listing<T>(
 }
 
 /** The flags of `kv events`. */
-export interface EventsOptions extends MemberOptions, DamageOptions, Pick<KeysOptions, 'prefix'> {
+export interface EventsOptions extends MemberOptions, DamageOptions, Pick<GetKeysOptions, 'prefix'> {
   /** First revision. Defaults to the oldest that is retained. */
   fromRev?: number | undefined;
   /** Last revision. Defaults to the newest. */
@@ -138,7 +138,7 @@ export function listEvents(
 ): AsyncIterable<KeyEvent> {
   return listing(options, (give, sink) => {
     const own = {
-      range: keyRangeOf(key, options),
+      range: scanRangeOfKey(key, options),
       from: options.fromRev,
       to: options.toRev,
       walDir: options.walDir,
@@ -151,7 +151,7 @@ export function listEvents(
 }
 
 /** The flags of `diff`. */
-export interface DiffOptions extends InputOptions, DamageOptions {
+export interface DiffOptions extends CommonOptions, DamageOptions {
   /** Compares only the keys with this prefix. */
   under?: string | undefined;
   /** Point at which the first input is read. */
@@ -161,7 +161,7 @@ export interface DiffOptions extends InputOptions, DamageOptions {
 }
 
 /** A key that differs between two states. */
-export interface KeyChange {
+export interface KeyDifference {
   key: Buffer;
   change: diff.KeyDifference['change'];
 }
@@ -172,7 +172,7 @@ export function diffStates(
   after: string,
   options: DiffOptions = {},
   context: CallContext = {},
-): AsyncIterable<KeyChange> {
+): AsyncIterable<KeyDifference> {
   return listing(options, (give, sink) => {
     const sides = {
       before: { name: before, report: sink, until: untilOf(options, context) },
@@ -298,7 +298,7 @@ export function extractObjects(
 }
 
 /** The flags of `du`. */
-export interface SpaceOptions extends InputOptions, DamageOptions, Pick<KubeOptions, 'registryPrefix'> {
+export interface SpaceOptions extends CommonOptions, DamageOptions, Pick<KubeOptions, 'registryPrefix'> {
   /** Grouping of the keys. Defaults to `prefix`. */
   by?: 'prefix' | 'kind' | 'namespace' | 'revisions' | undefined;
   /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */

@@ -10,7 +10,7 @@ const CONTAINERS: readonly (readonly [ending: string, container: Container])[] =
 ];
 
 /** Throws `usage` for an unknown extension. */
-export function containerOfName(path: string): Container {
+export function bundleContainerOf(path: string): Container {
   const container = CONTAINERS.find(([ending]) => path.endsWith(ending))?.[1];
   if (container !== undefined) return container;
   const endings = CONTAINERS.map(([ending]) => ending).join(', ');

@@ -6,7 +6,7 @@ import { formatTime } from '../../bytes/text/time.ts';
 import { adviceParts } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Facts, VerifyReport } from '../../check/report.ts';
-import { describeVerifyVerdict, limitsOf } from '../../check/verdict-text.ts';
+import { describeVerifyVerdict, verdictLimitsOf } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { isDirectoryKind } from '../../member/paths.ts';
 import { CHANGES, type ChangeCounts, sumOf } from '../inspect/diff/group-counts.ts';
@@ -77,7 +77,7 @@ function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: 
 function verdict(report: VerifyReport, explanation?: Content): Markup {
   const { damageCount, layers, starts } = report;
   const [word, ...limit] = describeVerifyVerdict(report).split(', ');
-  const tone = limitsOf(report).length > 0 ? 'failed' : worstOutcome([report]);
+  const tone = verdictLimitsOf(report).length > 0 ? 'failed' : worstOutcome([report]);
   const next = adviceParts(report.next, { hidesLosses: true }).map((part) =>
     typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
   );
