@@ -128,10 +128,7 @@ export const CODES = {
   'bundle.identity': ['access', 'the file is encrypted with age, and no identity fits'],
   'bundle.tar': ['archive', 'a tar archive is malformed'],
   'bundle.zip': ['archive', 'a zip archive is malformed'],
-  'bundle.entry': [
-    'archive',
-    'an archive entry is skipped: a link, a device, or an unsafe or duplicate path',
-  ],
+  'bundle.entry': ['archive', 'an archive entry is skipped: a link, a device, a bad path or a duplicate'],
   'bundle.size': ['archive', 'the size of an archive entry differs from its header'],
   'bundle.bomb': ['archive', 'an archive exceeds the limit for unpacked size or number of entries'],
   'bundle.trailing': ['archive', 'data follows the end of an archive or compressed stream'],

@@ -17,6 +17,7 @@ test('fills in defaults', () => {
     'log-format': 'console',
     compat: undefined,
     help: false,
+    json: false,
     identity: [],
     rev: 0,
   });

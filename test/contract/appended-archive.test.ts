@@ -30,8 +30,8 @@ for (const [name, archive] of Object.entries({
     assert.match(read.stderr, /occurs again; the later entry is used/);
     for (const noun of ['snapshot', 'bundle'])
       assert.match(
-        runProgram([noun, 'verify', path]).stdout,
-        /occurs again[^]*revision 3 [^]*GOOD with notes/,
+        runProgram([noun, 'verify', path, '--verbose']).stdout,
+        /GOOD[^]*revision 3 [^]*occurs again/,
       );
     assert.match(
       runProgram(['snapshot', 'restore', path, '--data-dir', `${path}.etcd`]).stdout,

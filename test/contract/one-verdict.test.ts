@@ -76,7 +76,7 @@ test('invents no revision and no hash if the compaction mark is unreadable', (t)
   const content = Buffer.from(readFixture('snap/snap-3.6.db')).subarray(0, -32).toString('latin1');
   const write = (text: string): string => writeBackup(t, Buffer.from(text, 'latin1'));
   const badMark = write(content.replace(/(finishedCompactRev[^]{8})_/g, '$1^'));
-  assert.match(runProgram(['verify', badMark]).stdout, /revision 19 \(compaction unknown\)/);
+  assert.match(runProgram(['verify', badMark, '--verbose']).stdout, /revision 19 \(compaction unknown\)/);
   const badPage = write(content.replaceAll(`meta${'\0'.repeat(24)}\x02`, `meta${'\0'.repeat(24)}\x42`));
   assert.deepEqual(exitCodesOf(['hashkv', badMark], ['hashkv', badPage]), [3, 3]);
 });
@@ -485,4 +485,6 @@ test('says that a file with the name of an archive may have a damaged start', (t
     runProgram(['verify', path]).stdout,
     /UNCHECKED\n[^]*The file is named like gzip, but its start is damaged/,
   );
+  writeFileSync(path, gzipSync(readFixture('snap/snap-3.6.db')).fill(0, 0, 512));
+  assert.equal(runProgram(['verify', path]).exitCode, 3);
 });

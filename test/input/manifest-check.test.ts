@@ -108,9 +108,9 @@ test('bundle-two-verdicts: verify and restore reject a bundle with a flipped bit
   const bytes = readFileSync(at('member.tar'));
   bytes[bytes.indexOf(value)]! ^= 1;
   writeFileSync(at('member.tar'), bytes);
-  const verified = runProgram(['verify', at('member.tar')]);
-  assert.match(verified.stdout, /bundle\.part[^]*DAMAGED/);
-  assert.equal(runProgram(['bundle', 'verify', at('member.tar')]).stdout, verified.stdout);
+  const verified = runProgram(['verify', at('member.tar'), '--verbose']);
+  assert.match(verified.stdout, /DAMAGED[^]*bundle\.part/);
+  assert.equal(runProgram(['bundle', 'verify', at('member.tar'), '--verbose']).stdout, verified.stdout);
   for (const args of [
     ['verify', at('member.tar')],
     ['verify', at('member.tar/member/snap/db')],

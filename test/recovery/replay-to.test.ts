@@ -86,7 +86,7 @@ test("reads a directory at etcd's revision of an entry, or points to recover", a
       readCount++;
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
-      assert.match(error.hint ?? '', /run etcdkit recover/, `entry ${index}`);
+      assert.match(error.hint ?? '', /etcdkit recover/, `entry ${index}`);
     }
   }
   assert.ok(readCount >= 5, `${readCount} entries were read`);

@@ -40,6 +40,7 @@ export const INSPECT_CASES: readonly InspectCase[] = [
     'k8s get PATH pod web-1 -n default -o yaml',
     'k8s dump PATH -w jsonl',
     'k8s extract PATH -o OUT',
+    'k8s deleted PATH',
     'upgrade check PATH --to 3.7',
   ),
   ...on(

@@ -16,6 +16,7 @@ import { fixture, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
+import { unwrapped } from '../../support/text.ts';
 import { unchanged } from '../../support/unchanged.ts';
 import { compact, puts } from '../../support/workloads.ts';
 
@@ -138,7 +139,7 @@ describe('members with equal hashes at their common revision', () => {
     assert.equal(report.agreement?.groups.length, 2);
     assert.deepEqual(order(report).at(-1), [3, paths[0]]);
     assert.match(
-      compareText(report),
+      unwrapped(compareText(report)),
       /differ +\S+ has revision 2 at entry 4, but \S+ has revision 3 at entry 4/,
     );
   });

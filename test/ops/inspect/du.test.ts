@@ -177,7 +177,7 @@ test('ranks keys by their writes between two revisions', async () => {
   assert.equal(report.total.recordCount, report.rows.length + report.others.rowCount);
   await assert.rejects(measure(path, { top: { by: 'churn', from: 11 } }), {
     code: 'mvcc.compacted',
-    hint: '--from-rev 12 or higher',
+    hint: /^--from-rev 12 or higher\n.*recover .* --until 11 /,
   });
   await assert.rejects(measure(path, { top: { by: 'churn', to: 20 } }), { code: 'mvcc.future' });
 });

@@ -148,7 +148,7 @@ test('compares every backup with the result', async (t) => {
   const inputs = [await member.directory(), ...backups, await backupOf(t, await branch(t, 'b', 3))];
   await assert.rejects(plan(...inputs), {
     code: 'agreement.cluster',
-    hint: /etcdkit recover .*, or etcdkit recover /,
+    hint: /\n {2}etcdkit recover .*\n {2}etcdkit recover /,
   });
 });
 

@@ -253,7 +253,7 @@ test('rejects a damaged directory with the findings of verify', async (t) => {
   await assert.rejects(openAt(dataDir, { log }), (error) => {
     assert.ok(error instanceof CorruptError);
     assert.match(error.message, /is damaged: .*/);
-    assert.match(error.hint ?? '', /etcdkit snapshot verify/);
+    assert.match(error.hint ?? '', /etcdkit verify/);
     return true;
   });
   assert.ok(said.some(({ level }) => level === 'warn'));

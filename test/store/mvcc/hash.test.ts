@@ -171,7 +171,7 @@ describe('rejects', () => {
     await assert.rejects(hashAt(bolt(three, { scheduled: 3, finished: 3 }), 2), (error: unknown) => {
       assert.ok(error instanceof ToolError && !(error instanceof CorruptError));
       assert.deepEqual(
-        [error.code, error.upstream, error.hint],
+        [error.code, error.upstream, error.hint?.split('\n')[0]],
         ['mvcc.compacted', 'mvcc: required revision has been compacted', '--rev 3 or higher'],
       );
       return true;

@@ -2,7 +2,7 @@
 import { UsageError } from '../../../errors.ts';
 import type { Container } from '../../../ops/bundle/create.ts';
 import type { Destination } from '../../../ops/bundle/delivery.ts';
-import { containerOfName } from '../../../ops/bundle/name.ts';
+import { bundleContainerOf } from '../../../ops/bundle/name.ts';
 import { formOf } from '../../../ops/output-name.ts';
 import { VERSION } from '../../../ops/version.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -108,5 +108,5 @@ function targetOf({ flags }: CreateCall): { to: Destination; container: Containe
   }
   if (command !== undefined) return { to: { command }, container: 'tar.gz' };
   if (formOf(output!) === 'stdout') return { to: { write: writeData }, container: 'tar.gz' };
-  return { to: { file: output! }, container: containerOfName(output!) };
+  return { to: { file: output! }, container: bundleContainerOf(output!) };
 }

@@ -37,10 +37,12 @@ export function deletedText(
     names.length === 0
       ? ''
       : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${names.join(', ')}`;
+  const isUndated = newestMs === undefined && sinceMs !== undefined;
+  const when = isUndated ? ' at an unknown time, since no object has a date' : since;
   const rows = incidents.flatMap((incident) => rowsOf(incident, isVerbose));
   const table = new Columns(rows);
   return [
-    wrapped('', `${path}: ${plural(count, 'object')} deleted${since}${among}`, 2),
+    wrapped('', `${path}: ${plural(count, 'object')} deleted${when}${among}`, 2),
     table.head(),
     ...rows.map((row) => table.row(row)),
     compactionLines(report, sinceMs),

@@ -83,7 +83,7 @@ test('filters by key range and revision range', async () => {
   const compacted = fileOf(twins, folder);
   await assert.rejects(told(compacted, { from: 3 }), {
     code: 'mvcc.compacted',
-    hint: '--from-rev 4 or higher',
+    hint: /^--from-rev 4 or higher\n/,
   });
 });
 
