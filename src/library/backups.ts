@@ -9,6 +9,7 @@ import * as recovery from '../ops/recover.ts';
 import { type FetchReport, fetchSnapshot } from '../ops/snapshot/fetch.ts';
 import { prepareHost } from '../ops/snapshot/restore-host.ts';
 import * as restore from '../ops/snapshot/restore.ts';
+import { parseOwner } from '../ops/snapshot/restore/owner.ts';
 import { targetOf } from '../ops/snapshot/restore/target-flags.ts';
 import * as save from '../ops/snapshot/save.ts';
 import { VERSION } from '../ops/version.ts';
@@ -29,6 +30,7 @@ import {
   untilOf,
   versionOf,
 } from './options.ts';
+import { assertCall, operandsOf } from './schemas.ts';
 
 /** The flags of commands that apply a WAL up to a point. */
 export interface RecoveryPointOptions extends CommonOptions {
@@ -72,6 +74,8 @@ export interface RestoreOptions extends RecoveryPointOptions {
   bumpRevision?: number | 'auto' | undefined;
   /** Data directories of the old cluster, whose revisions the result must exceed. */
   oldDataDir?: string | readonly string[] | undefined;
+  /** Owner of the created files: `uid:gid`, or a user name. Defaults to the owner of the target or of its parent. */
+  owner?: string | undefined;
   /** Version of etcd to write for. Defaults to that of the input. */
   targetVersion?: Version | undefined;
   /** WAL directory of the input, if it is outside its data directory. */
@@ -96,6 +100,7 @@ export async function restoreSnapshot(
   options: RestoreOptions = {},
   context: CallContext = {},
 ): Promise<restore.RestoreReport> {
+  assertCall('restoreSnapshot', [input], options);
   const own: restore.RestoreOptions = {
     ...recoveryOf(options, context),
     target: targetOf(options),
@@ -104,6 +109,7 @@ export async function restoreSnapshot(
     learners: listOf(options.learner),
     bump: options.bumpRevision,
     oldDataDirs: listOf(options.oldDataDir),
+    owner: options.owner === undefined ? undefined : parseOwner(options.owner),
     sourceWalDir: options.sourceWalDir,
     acceptsLoss: options.acceptLoss,
     isHashCheckSkipped: options.skipHashCheck ?? false,
@@ -139,6 +145,7 @@ export async function recover(
   options: RecoverOptions = {},
   context: CallContext = {},
 ): Promise<RecoverReport> {
+  assertCall('recover', operandsOf(inputs), options);
   const { output, lost, newest, walDir } = options;
   const own = {
     ...recoveryOf(options, context),
@@ -171,6 +178,7 @@ export async function saveSnapshot(
   options: SaveOptions,
   context: CallContext = {},
 ): Promise<save.SaveReport | FetchReport> {
+  assertCall('saveSnapshot', [], options);
   const { dataDir, walDir, keepTail: keepsTail, acceptLoss: acceptsLoss } = options;
   const [output, server, full] = [
     required('output', options.output),
@@ -201,6 +209,7 @@ export async function takeBackup(
   options: BackupOptions,
   context: CallContext = {},
 ): Promise<backup.BackupReport> {
+  assertCall('takeBackup', [destination], options);
   const own = {
     ...required('endpoints', serverOf(options)),
     destination,
@@ -233,6 +242,7 @@ export async function drill(
   options: DrillOptions = {},
   context: CallContext = {},
 ): Promise<drills.DrillReport> {
+  assertCall('drill', [input], options);
   const { etcd, output, acceptLoss: acceptsLoss, skipHashCheck: isHashCheckSkipped = false } = options;
   const own = {
     etcd,
@@ -259,6 +269,7 @@ export async function createBundle(
   options: BundleOptions,
   context: CallContext = {},
 ): Promise<bundle.CreateReport> {
+  assertCall('createBundle', operandsOf(inputs), options);
   const { walDir, acceptDamage: acceptsDamage = false } = options;
   const file = required('output', options.output);
   const own = {

@@ -23,6 +23,7 @@ import {
   type ConnectOptions,
   versionOf,
 } from './options.ts';
+import { assertCall, operandsOf } from './schemas.ts';
 
 /** The flags of `verify`. With `endpoints`, the input is also compared with that cluster. */
 export interface VerifySnapshotOptions extends MemberOptions, ConnectOptions {
@@ -41,6 +42,7 @@ export async function verifySnapshot(
   options: VerifySnapshotOptions = {},
   context: CallContext = {},
 ): Promise<VerifyReport> {
+  assertCall('verifySnapshot', [input], options);
   const own = { walDir: options.walDir, layers: options.layers, isQuick: options.quick ?? false };
   const [server, full] = [serverOf(options), contextOf(options, context)];
   const report = await (server
@@ -61,6 +63,7 @@ export async function snapshotStatus(
   options: CommonOptions = {},
   context: CallContext = {},
 ): Promise<status.StatusReport> {
+  assertCall('snapshotStatus', [input], options);
   return await status.snapshotStatus(input, contextOf(options, context));
 }
 
@@ -76,6 +79,7 @@ export async function hashKV(
   options: HashKVOptions = {},
   context: CallContext = {},
 ): Promise<hashkv.HashKVReport> {
+  assertCall('hashKV', [input], options);
   return await hashkv.hashKV(input, { revision: options.rev ?? 0 }, contextOf(options, context));
 }
 
@@ -85,6 +89,7 @@ export async function compareMembers(
   options: CommonOptions = {},
   context: CallContext = {},
 ): Promise<compare.CompareReport> {
+  assertCall('compareMembers', operandsOf(inputs), options);
   return await compare.compareMembers(inputs, contextOf(options, context));
 }
 
@@ -107,6 +112,7 @@ export async function checkUpgrade(
   options: UpgradeOptions,
   context: CallContext = {},
 ): Promise<upgrade.UpgradeReport> {
+  assertCall('checkUpgrade', [input], options);
   const { walDir, quotaBackendBytes: quotaBytes = 0, maxLearners: learnersMax = 1 } = options;
   const to = required('targetVersion', versionOf(options));
   return await upgrade.checkUpgrade(
@@ -122,6 +128,7 @@ export async function checkV2Store(
   options: MemberOptions = {},
   context: CallContext = {},
 ): Promise<v2store.V2StoreReport> {
+  assertCall('checkV2Store', [dataDir], options);
   return await v2store.checkV2Store({ dataDir, walDir: options.walDir }, contextOf(options, context));
 }
 
@@ -142,6 +149,7 @@ export async function diagnoseHost(
   options: DoctorOptions = {},
   context: CallContext = {},
 ): Promise<doctor.DoctorReport> {
+  assertCall('diagnoseHost', [], options);
   const { root, installation, peer, timeout } = options;
   return await doctor.diagnoseHost(
     { root, installation, peerUrls: listOf(peer), timeoutMs: millisecondsOf(timeout) },

@@ -17,11 +17,12 @@ import {
   type MemberOptions,
   type PointOptions,
   required,
+  scanRangeOfKey,
   serverOf,
   type ConnectOptions,
   untilOf,
 } from './options.ts';
-import { scanRangeOfKey } from './reading.ts';
+import { assertCall } from './schemas.ts';
 
 /** The flags of `defrag`. A data directory is replaced by default. A file needs `output` or `inPlace`. */
 export interface DefragOptions extends CommonOptions {
@@ -39,6 +40,7 @@ export async function defragment(
   options: DefragOptions = {},
   context: CallContext = {},
 ): Promise<defrag.DefragReport> {
+  assertCall('defragment', [input], options);
   const own = { timeoutMs: lockTimeoutOf(options), isDryRun: options.dryRun ?? false };
   return await defrag.defragment(defragTargetOf(input, options), own, contextOf(options, context));
 }
@@ -76,6 +78,7 @@ export async function editDatabase(
   options: EditDatabaseOptions,
   context: CallContext = {},
 ): Promise<edit.EditReport> {
+  assertCall('editDatabase', [input], options);
   const { output, walDir, compact, password, dryRun: isDryRun, acceptLoss: acceptsLoss } = options;
   const changes = parseChanges({
     compact: compact === true ? 'latest' : compact === false ? undefined : compact?.toString(),
@@ -111,6 +114,7 @@ export async function migrate(
   options: MigrateOptions,
   context: CallContext = {},
 ): Promise<migration.MigrateReport> {
+  assertCall('migrate', [dataDir], options);
   const { walDir, force = false, fixClusterVersion = false, dryRun: isDryRun = false } = options;
   const target = parseTarget(required('targetVersion', options.targetVersion));
   const own = {
@@ -139,6 +143,7 @@ export async function convert(
   options: ConvertOptions,
   context: CallContext = {},
 ): Promise<conversion.ConvertReport> {
+  assertCall('convert', [input], options);
   const own = {
     path: input,
     walDir: options.walDir,
@@ -171,6 +176,7 @@ export async function restoreKeys(
   options: RestoreKeysOptions,
   context: CallContext = {},
 ): Promise<keys.RestoreKeysReport> {
+  assertCall('restoreKeys', [input, key], options);
   const {
     walDir,
     leases,

@@ -1,13 +1,14 @@
 /** The options that many functions share, and their conversion for the operations. */
+import { prefixEnd } from '../bytes/memory/order.ts';
 import { parseDuration } from '../bytes/text/duration.ts';
 import { userOf } from '../client/user.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { CorruptError, type Finding, type FindingSink, UsageError } from '../errors.ts';
 import { type Context, plainContext } from '../input/context.ts';
 import { readIdentities } from '../input/identities.ts';
-
 import { parseUntil } from '../state/until-text.ts';
 import type { Until } from '../state/until.ts';
+import type { ScanRange } from '../store/backend/backend.ts';
 import { type Version, VERSIONS } from '../store/versions.ts';
 
 /** Cancellation, logging and progress of one call. Every field is optional, and by default a call prints nothing. */
@@ -142,4 +143,11 @@ export function versionOf({ targetVersion }: { targetVersion?: string | undefine
     'usage',
     `targetVersion takes ${VERSIONS.join(', ')}, not ${JSON.stringify(targetVersion)}`,
   );
+}
+
+/** Returns the range of one key, or of all keys with a prefix. */
+export function scanRangeOfKey(key: string, { prefix }: { prefix?: boolean | undefined }): ScanRange {
+  const from = Buffer.from(key);
+  const to = prefix ? prefixEnd(from) : Buffer.concat([from, Buffer.of(0)]);
+  return { from, ...(to.length > 0 && { to }) };
 }

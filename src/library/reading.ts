@@ -1,5 +1,4 @@
 /** The functions that look inside an input. A list is an async iterable, which holds the input open until its loop ends. */
-import { prefixEnd } from '../bytes/memory/order.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { FindingSink } from '../errors.ts';
 import type { JsonObject } from '../format/proto/json-ids.ts';
@@ -14,7 +13,6 @@ import type { ShownKey } from '../ops/inspect/kv/shown-key.ts';
 import * as report from '../ops/report/report.ts';
 import { readState } from '../state/state.ts';
 import { parseSince } from '../state/until-text.ts';
-import type { ScanRange } from '../store/backend/backend.ts';
 import { KeyDirectory } from '../store/mvcc/key-directory.ts';
 import { iterate } from './iterate.ts';
 import {
@@ -26,9 +24,11 @@ import {
   type Point,
   type PointOptions,
   required,
+  scanRangeOfKey,
   untilOf,
   watchingDamage,
 } from './options.ts';
+import { assertCall, operandsOf } from './schemas.ts';
 
 /** One version of a key. The buffers belong to the caller. */
 export interface StoredKey {
@@ -61,13 +61,6 @@ function storedKeyOf({
   };
 }
 
-/** Returns the range of one key, or of all keys with a prefix. */
-export function scanRangeOfKey(key: string, { prefix }: { prefix?: boolean | undefined }): ScanRange {
-  const from = Buffer.from(key);
-  const to = prefix ? prefixEnd(from) : Buffer.concat([from, Buffer.of(0)]);
-  return { from, ...(to.length > 0 && { to }) };
-}
-
 /** The flags of `kv get`. */
 export interface GetKeysOptions extends MemberOptions, PointOptions, DamageOptions {
   /** Selects all keys that begin with the key. An empty key then selects all. */
@@ -81,6 +74,7 @@ export function getKeys(
   options: GetKeysOptions = {},
   context: CallContext = {},
 ): AsyncIterable<StoredKey> {
+  assertCall('getKeys', [input, key], options);
   return listing(options, (give, sink) => {
     const full = contextOf(options, context);
     const own = {
@@ -136,6 +130,7 @@ export function listEvents(
   options: EventsOptions = {},
   context: CallContext = {},
 ): AsyncIterable<KeyEvent> {
+  assertCall('listEvents', [input, key], options);
   return listing(options, (give, sink) => {
     const own = {
       range: scanRangeOfKey(key, options),
@@ -173,6 +168,7 @@ export function diffStates(
   options: DiffOptions = {},
   context: CallContext = {},
 ): AsyncIterable<KeyDifference> {
+  assertCall('diffStates', [before, after], options);
   return listing(options, (give, sink) => {
     const sides = {
       before: { name: before, report: sink, until: untilOf(options, context) },
@@ -236,6 +232,7 @@ export function getObjects(
   options: ObjectOptions = {},
   context: CallContext = {},
 ): AsyncIterable<JsonObject> {
+  assertCall('getObjects', [input], options);
   return listing(options, (give, sink) =>
     eachServedObject(input, objectsOf(options, context, sink), contextOf(options, context), ({ object }) =>
       give(object),
@@ -255,6 +252,7 @@ export function listDeletions(
   options: DeletionsOptions = {},
   context: CallContext = {},
 ): AsyncIterable<Incident> {
+  assertCall('listDeletions', [input], options);
   return listing(options, async (give, sink) => {
     const { since } = options;
     const sinceMs = typeof since === 'string' ? parseSince(since, context.notice) : since?.getTime();
@@ -273,17 +271,18 @@ export interface ExtractOptions extends ObjectOptions {
   output: string;
   /** Omits status, ids and generated objects, for `kubectl apply`. */
   applyReady?: boolean | undefined;
-  /** Writes only the objects that no longer exist at the newest revision. */
+  /** Writes only the objects that were deleted after `rev` or `until`, each as it was just before its deletion. */
   deleted?: boolean | undefined;
 }
 
 /** Writes objects as manifests. The result is incomplete if `unreadable` is not empty. Throws `restore.target-exists`, and like {@link getObjects}. */
-export function extractObjects(
+export async function extractObjects(
   input: string,
   options: ExtractOptions,
   context: CallContext = {},
 ): Promise<extract.ExtractReport> {
-  return watchingDamage(options, (sink) => {
+  assertCall('extractObjects', [input], options);
+  return await watchingDamage(options, (sink) => {
     const own = {
       directory: required('output', options.output),
       isApplyReady: options.applyReady ?? false,
@@ -312,14 +311,15 @@ export interface SpaceOptions extends CommonOptions, DamageOptions, Pick<KubeOpt
 const GROUPS_MAX = 10_000;
 
 /** Measures what uses the space of a database, in bytes, and what a defragmentation would leave. Throws like {@link getKeys}. */
-export function measureSpace(
+export async function measureSpace(
   input: string,
   options: SpaceOptions = {},
   context: CallContext = {},
 ): Promise<du.SpaceReport> {
+  assertCall('measureSpace', [input], options);
   const { by = 'prefix', depth = 2, registryPrefix, top, compactRev: compactRevision } = options;
   const own = { grouping: { by, depth, registryPrefix }, rowsMax: top ?? GROUPS_MAX, compactRevision };
-  return watchingDamage(options, (sink) =>
+  return await watchingDamage(options, (sink) =>
     du.measureSpace(
       input,
       { ...own, top: top === undefined ? undefined : { by: 'size' }, report: sink },
@@ -342,6 +342,7 @@ export async function writeHtmlReport(
   options: ReportOptions,
   context: CallContext = {},
 ): Promise<report.HtmlReport> {
+  assertCall('writeHtmlReport', operandsOf(inputs), options);
   const [input, other] = typeof inputs === 'string' ? [inputs] : inputs;
   const { depth, registryPrefix, walDir, hideKeys: hidesKeys } = options;
   const own = { output: required('output', options.output), other, depth, registryPrefix, walDir, hidesKeys };
