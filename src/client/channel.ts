@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket, isIP, type Socket } from 'node:net';
 import { basename } from 'node:path';
-import { connect as connectTls, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
+import { connect as connectTls, DEFAULT_CIPHERS, TLSSocket } from 'node:tls';
 import { isFile } from '../bytes/disk/directory.ts';
 import { UsageError } from '../errors.ts';
 import { systemAuthorities } from '../format/tls/files.ts';
@@ -118,18 +118,26 @@ export class Channel {
     });
     const channel = new Channel(endpoint, session, socket, options);
     channel.#keepAlive();
+    let distrust: Error | undefined;
+    if (rejection)
+      socket.once(
+        'secureConnect',
+        () => (distrust = isTrustedByGo(socket, target, options.tls) ? undefined : rejection),
+      );
     let timer: NodeJS.Timeout | undefined;
     let abort: (() => void) | undefined;
     try {
       await new Promise<void>((resolve, reject) => {
         const fail = (why: string, cause?: unknown): void =>
-          reject(new UnsentError(`cannot connect to ${endpoint}: ${why}`, cause));
+          reject(
+            new UnsentError(
+              `cannot connect to ${endpoint}: ${distrust ? describe(distrust) : why}`,
+              distrust ?? cause,
+            ),
+          );
         session.on('connect', () => session.setLocalWindowSize(CONNECTION_WINDOW));
         // Wait for SETTINGS: any TCP server accepts the connection, but only an HTTP/2 server sends that frame.
-        session.once('remoteSettings', () => {
-          if (rejection && !isTrustedByGo(socket, target, options.tls)) fail(describe(rejection), rejection);
-          else resolve();
-        });
+        session.once('remoteSettings', () => (distrust ? fail('') : resolve()));
         session.once('error', (error: Error) => fail(describe(error), error));
         session.once('close', () => {
           const cause = new ClosedByServerError('the server closed the connection');
@@ -280,7 +288,7 @@ function openSocket(target: Target, tls: ChannelTls = {}): Socket {
 
 function isTrustedByGo(socket: Socket, target: Target, { ca }: ChannelTls = {}): boolean {
   const authorities = certificatesIn(ca ?? defaultAuthorities().join('\n'));
-  const leaf = (socket as TLSSocket).getPeerX509Certificate();
+  const leaf = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
   return isIssuedForServer(leaf, { host: serverNameOf(target), authorities });
 }
 

@@ -11,6 +11,7 @@ import {
   type UnaryMethod,
 } from '../rpc/api.ts';
 import { type AttemptOptions, Attempts, type RequestOptions } from './attempts.ts';
+import type { Channel } from './channel.ts';
 import { keepAlive, type Renewal } from './keep-alive.ts';
 import { type ConnectionOptions, Pool } from './pool.ts';
 import { needsLeader } from './retry.ts';
@@ -137,6 +138,17 @@ export class Client {
       failsFast: options.failsFast ?? this.#options.failsFast,
     });
   }
+}
+
+/** Calls a method on one connection, without a login or a retry. Throws `RpcError`. */
+export async function callOnce<M extends UnaryMethod>(
+  channel: Channel,
+  method: M,
+  request: RequestOf<M>,
+  timeoutMs: number,
+): Promise<ResponseOf<M>> {
+  const { path, message, response } = encodeCall(method, request);
+  return response.decode(await channel.unary(path, message, { timeoutMs }));
 }
 
 function encodeCall<M extends MethodName>(

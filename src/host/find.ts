@@ -1,4 +1,5 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
+import { resolve } from 'node:path';
 import { isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { ToolError } from '../errors.ts';
@@ -13,7 +14,7 @@ import { Root } from './root.ts';
 export interface HostOptions {
   /** Directory below which the files of the host lie. Defaults to `/`. */
   root?: string | undefined;
-  /** Selects one of several installations, by its kind or by the path that defines it. */
+  /** Selects one of several installations, by its kind, its data directory or the path that defines it. */
   installation?: string | undefined;
 }
 
@@ -65,7 +66,10 @@ export function listServices(root: Root): Host[] {
 /** Returns the etcd of the host. Throws `host.none`, `host.several` and `io.` errors. */
 export function findHost({ root: path, installation }: HostOptions = {}): Host {
   const root = new Root(path);
-  const isSelected = ({ kind, source }: Host): boolean => [undefined, kind, source].includes(installation);
+  const isSelected = (host: Host): boolean =>
+    installation === undefined ||
+    installation === host.kind ||
+    [host.source, dataDirOf(host)].includes(resolve(installation));
   const services = listServices(root).filter(isSelected);
   const other =
     installation === undefined ? OTHERS.find(([marker]) => isThere(root.resolve(marker))) : undefined;
@@ -73,6 +77,14 @@ export function findHost({ root: path, installation }: HostOptions = {}): Host {
     throw new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
   const hosts = services.length > 0 ? services : readProcesses(root).filter(isSelected);
   if (hosts.length === 1) return hosts[0]!;
+  if (hosts.length === 0 && installation !== undefined)
+    throw new ToolError(
+      'host.none',
+      `no static pod, unit or running process of etcd matches ${installation}`,
+      {
+        hint: 'without --installation, they are listed; for a data directory alone, run: etcdkit verify DIR',
+      },
+    );
   if (hosts.length === 0) throw noEtcd(root);
   const lines = hosts.map(
     (host) => `  --installation ${host.source}   (${host.kind}, data in ${dataDirOf(host)})`,

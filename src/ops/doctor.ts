@@ -21,7 +21,7 @@ import {
 } from '../host/doctor/facts.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
-import { dataDirOf, type HostKind, settingPath } from '../host/host.ts';
+import { type ClientFiles, dataDirOf, type HostKind, settingPath } from '../host/host.ts';
 import { settingList } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
@@ -40,6 +40,8 @@ export interface DoctorOptions extends HostOptions {
   timeoutMs?: number | undefined;
   /** Peer URLs to ask besides those in the data and the settings. */
   peerUrls?: readonly string[] | undefined;
+  /** The files of a client, for a host that has none which etcd accepts. */
+  client?: ClientFiles | undefined;
 }
 
 /** The result of `doctor`. */
@@ -58,7 +60,8 @@ export interface DoctorReport extends Diagnosis {
 
 /** Diagnoses the host. Throws `host.none`, `host.several`, and `io.` errors for settings that it may not read. */
 export async function diagnoseHost(options: DoctorOptions, context: Context): Promise<DoctorReport> {
-  const host = findHost(options);
+  const found = findHost(options);
+  const host = options.client ? { ...found, clients: [...found.clients, options.client] } : found;
   const gathering = {
     timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
     peerUrls: options.peerUrls,
@@ -178,7 +181,14 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     return {
       facts: [state],
       lastError,
-      steps: [step('If it has just started, check again in a minute', doctorCommand(facts))],
+      steps: [
+        own.failure?.kind === 'rejected'
+          ? step(
+              'If its clients need a certificate, export ETCDCTL_CERT and ETCDCTL_KEY, and check again',
+              doctorCommand(facts),
+            )
+          : step('If it has just started, check again in a minute', doctorCommand(facts)),
+      ],
     };
   }
   const known = [

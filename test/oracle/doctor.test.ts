@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { podManifest } from '../support/host-trees.ts';
 import { unwrapped } from '../support/text.ts';
 import { fullOnly } from '../support/tier.ts';
 import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
 import { HOST_FAULTS } from './host-faults.ts';
-import { type Layout, type Node, Site } from './host-site.ts';
+import { type Layout, type Node, PKI, Site } from './host-site.ts';
+import { freePorts } from './server.ts';
 import { succeeded } from './tools.ts';
 
 const LAYOUTS: readonly Layout[] = ['kubeadm', 'systemd'];
@@ -259,4 +261,45 @@ test('the other commands take their settings from a kubeadm host', { skip }, asy
   await a.untilServing();
   assert.equal((await succeeded(a.etcdctl('get', 'key-3', '--print-value-only'))).stdout, 'value-3\n');
   await assertNoAlarm(a);
+});
+
+test(
+  'asks by gRPC if the client ports serve no HTTP, as those of k3s',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'kubeadm', '3.6');
+    const [a] = site.nodes;
+    const ports = await freePorts(site.nodes.length);
+    for (const [at, node] of site.nodes.entries()) {
+      await node.stop('SIGTERM');
+      node.configure({ 'listen-client-http-urls': `https://127.0.0.1:${ports[at]}` });
+      node.start();
+      await node.untilServing();
+    }
+    await assertNoAlarm(a);
+    await HOST_FAULTS.find(({ id }) => id === 'data-wiped')!.cause(a, site);
+    assert.match((await examine(a)).text, /member add/);
+  },
+);
+
+test('names a client port that rejects only the API server', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  await a.issue('healthcheck-client', { names: ['localhost'] });
+  await a.issue('api');
+  const args = [
+    `--etcd-servers=${a.clientUrl}`,
+    `--etcd-certfile=${PKI}/api.crt`,
+    `--etcd-keyfile=${PKI}/api.key`,
+  ];
+  a.write(
+    '/etc/kubernetes/manifests/kube-apiserver.yaml',
+    podManifest({ args }).replace('- etcd\n', '- kube-apiserver\n'),
+  );
+  await a.stop('SIGTERM');
+  a.configure({ 'client-cert-allowed-hostname': 'localhost' });
+  a.start();
+  await a.untilLogged(/ready to serve client requests/);
+  const report = await examine(a);
+  assert.deepEqual(report.causes, ['client-url'], report.text);
 });

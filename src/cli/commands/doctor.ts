@@ -44,9 +44,11 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
     (message) => new UsageError('usage', `${flagText('peer')}: ${message}`),
   );
   const timeoutMs = Math.min(Math.ceil(flags.timeout) || Infinity, TIMEOUT_MS_MAX);
+  const { ETCDCTL_CERT: certFile, ETCDCTL_KEY: keyFile } = call.environment;
+  const client = certFile && keyFile ? { certFile, keyFile, caFile: undefined } : undefined;
   const { diagnoseHost } = await import('../../ops/doctor.ts');
   const report = await diagnoseHost(
-    { ...hostOptionsOf(call), peerUrls, timeoutMs },
+    { ...hostOptionsOf(call), peerUrls, timeoutMs, client },
     await call.context(),
   ).catch((error: unknown) => {
     if (!isSimple && error instanceof ToolError) print({ entries: [noHostEntry(error)] });

@@ -6,7 +6,7 @@ import * as membership from './checks/membership.ts';
 import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import type { HostFacts } from './facts.ts';
-import { stepsFor } from './remedies.ts';
+import { stepsFor, strandedWalSteps } from './remedies.ts';
 
 /**
  * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
@@ -18,6 +18,7 @@ type Effect = 'start' | 'cause' | 'warning';
 /** The ids of the faults after which the member must join anew. */
 const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
+const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
 const SETUP = ['binary-too-old', 'bad-setting'] as const;
@@ -129,7 +130,10 @@ export function diagnose(facts: HostFacts): Diagnosis {
         id,
         ...fault,
         summary,
-        steps: stepsFor(facts.host, fault.steps),
+        steps: stepsFor(facts.host, [
+          ...(WAL_LOSSES.includes(id) ? strandedWalSteps(facts) : []),
+          ...fault.steps,
+        ]),
       });
     }
     // Without a manifest, the other checks have no settings.

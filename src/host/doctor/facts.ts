@@ -97,6 +97,8 @@ export interface HostFacts {
   hashes?: Map<bigint, RevisionHash>;
   /** Whether the WAL confirms every key of the database. It is checked only if the hashes differ. */
   isConfirmedByWal?: boolean;
+  /** A WAL with entries in the data directory, although `wal-dir` names another place. */
+  strandedWalDir?: string | undefined;
   /** The full check of the files. Absent if it was not needed. */
   verify?: VerifyReport;
 }
@@ -168,6 +170,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     missingFiles: findMissingFiles(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
+    strandedWalDir: findStrandedWal(paths),
     times: readFileTimes(host),
     copiedFrom,
   };
@@ -230,11 +233,14 @@ async function askOwn({ settings }: Host, access: ProbeAccess): Promise<HostFact
   const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
   const [listened = ''] = settingList(settings, 'listen-client-urls').map(dialUrlOf);
+  // The other pairs of the host must not hide that the one client which matters is rejected.
+  const ofApiServer = access.pairs.filter(({ role }) => role === 'API server');
+  const asClient = ofApiServer.length > 0 ? { ...access, pairs: ofApiServer } : access;
   const [metrics, reported, ofListener, ...failures] = await Promise.all([
     askMetrics(url, access),
     askHealth(url, access),
     askClientPort(listened, access),
-    ...advertised.map((one) => askClientPort(one, access)),
+    ...advertised.map((one) => askClientPort(one, asClient)),
   ]);
   // A member that cannot publish itself to its cluster serves no client, although it reports good health.
   const isBlocked = reported?.isHealthy === true && ofListener?.kind === 'silent';
@@ -311,6 +317,12 @@ export async function askHashes(
     [...members].map(async ([id, url]) => [id, await askHash(url, point, access)] as const),
   );
   return new Map(hashes.flatMap(([id, hash]) => (hash ? [[id, hash] as const] : [])));
+}
+
+function findStrandedWal({ memberDir, walDir }: Record<'memberDir' | 'walDir', string>): string | undefined {
+  const inside = join(memberDir, WAL_DIRECTORY);
+  const isOther = inside !== walDir && isDirectory(inside);
+  return isOther && readMemberSummary({ memberDir, walDir: inside }).wal === 'used' ? inside : undefined;
 }
 
 function findNested(host: Host, data: MemberSummary): NestedMember | undefined {

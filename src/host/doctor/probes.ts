@@ -6,13 +6,15 @@ import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { TLSSocket } from 'node:tls';
 import { onDispose } from '../../bytes/closing.ts';
-import { GO_TRUST } from '../../client/channel.ts';
+import { Channel, GO_TRUST } from '../../client/channel.ts';
+import { callOnce } from '../../client/client.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
 import { decodeMember, type Member } from '../../format/proto/member-json.ts';
 import { isIssuedForServer, mayGoTrust } from '../../format/tls/trust.ts';
 import { addressOf } from '../../format/urls.ts';
+
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
 
@@ -42,6 +44,8 @@ export interface ProbeFailure {
   reason: string;
   /** Whether the server has sent a TLS alert about our certificate. */
   isAboutCertificate: boolean;
+  /** Whether the server does not speak TLS, although the URL says so. */
+  lacksTls?: boolean;
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -137,7 +141,12 @@ async function ask(
             ? 'the TLS handshake fails'
             : 'it closes the connection');
       const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert ?? '');
-      failure ??= { kind: code in REASONS ? 'silent' : 'rejected', reason, isAboutCertificate };
+      failure ??= {
+        kind: code in REASONS ? 'silent' : 'rejected',
+        reason,
+        isAboutCertificate,
+        lacksTls: code === 'EPROTO' && !alert,
+      };
       if (code in REASONS) break;
     }
   }
@@ -204,7 +213,7 @@ export interface MemberMetrics {
 
 export async function askMetrics(url: string, access: ProbeAccess): Promise<MemberMetrics | ProbeFailure> {
   const { answer, failure } = await ask(url, { path: '/metrics' }, access);
-  if (!answer) return failure!;
+  if (!answer) return (failure!.kind === 'rejected' && (await withGrpc(url, access, askStatus))) || failure!;
   const rows = new Map(
     Array.from(answer.body.matchAll(/^etcd_(\S+) (\S+)$/gm), ([, name, value]) => [name!, Number(value)]),
   );
@@ -250,7 +259,49 @@ export async function askHealth(url: string, access: ProbeAccess): Promise<Membe
 /** Returns why a client cannot use a client URL, or undefined if it can. */
 export async function askClientPort(url: string, access: ProbeAccess): Promise<ProbeFailure | undefined> {
   const { answer, failure } = await ask(url, { path: '/version' }, access);
-  return answer ? undefined : failure;
+  const isServed =
+    answer ?? (failure!.kind === 'rejected' && (await withGrpc(url, access, async () => true)));
+  return isServed ? undefined : failure;
+}
+
+/**
+ * Connects as a client does. With `listen-client-http-urls`, which k3s and RKE2 set, the client port serves only gRPC.
+ * Returns undefined if that fails with every pair.
+ */
+async function withGrpc<T>(
+  url: string,
+  { pairs, timeoutMs, signal }: ProbeAccess,
+  use: (channel: Channel, timeoutMs: number) => Promise<T>,
+): Promise<T | undefined> {
+  for (const pair of pairs.length > 0 && addressOf(url).isSecure ? pairs : [undefined]) {
+    let channel: Channel | undefined;
+    try {
+      channel = await Channel.connect(url, { tls: { ...pair?.pem, isInsecure: true }, timeoutMs, signal });
+      return await use(channel, timeoutMs);
+    } catch (error) {
+      if (!(error instanceof ToolError) && !signal?.aborted) throw error;
+    } finally {
+      await channel?.close();
+    }
+  }
+  return undefined;
+}
+
+/** Returns the facts that the call Status has too. With authentication, it may need a user. */
+async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMetrics> {
+  const status = await callOnce(channel, 'Status', {}, timeoutMs);
+  return {
+    id: status.header?.memberId,
+    hasLeader: status.leader !== 0n,
+    commitIndex: status.raftIndex,
+    revision: Number(status.header?.revision ?? 0),
+    sizeBytes: status.dbSize,
+    quotaBytes: Number(status.dbSizeQuota),
+    compactRevision: 0,
+    syncCount: 0,
+    slowSyncCount: 0,
+    hasUsers: false,
+  };
 }
 
 /** Returns the hash of the keys up to a revision, as the members ask each other for it. */

@@ -30,8 +30,9 @@ export interface RemedyStep {
 export const step = (text: string, ...commands: string[]): RemedyStep => ({ text, commands });
 
 /** Returns the flags with which another command finds this host. */
-function hostFlags({ root, kind }: Host): string {
-  return `${root.path === '/' ? '' : ` --root ${pathArgument(root.path)}`}${kind === 'process' ? ' --installation process' : ''}`;
+function hostFlags(host: Host): string {
+  const root = host.root.path === '/' ? '' : ` --root ${pathArgument(host.root.path)}`;
+  return host.kind === 'process' ? `${root} --installation ${pathArgument(dataDirOf(host))}` : root;
 }
 
 export const doctorCommand = ({ host }: HostFacts): string => `etcdkit doctor${hostFlags(host)}`;
@@ -65,10 +66,14 @@ const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
 /** Returns whether the next start would make a new cluster, or drop the other members of this one. */
-export function wouldFoundCluster({ host: { settings }, data }: HostFacts): boolean {
-  const isNew = data.wal === 'absent' && settingText(settings, 'initial-cluster-state') === 'new';
-  return isNew || isSwitchedOn(settings, 'force-new-cluster');
+export function wouldFoundCluster({ host, data }: HostFacts): boolean {
+  const isNew = data.wal === 'absent' && settingText(host.settings, 'initial-cluster-state') === 'new';
+  return isNew || isForced(host);
 }
+
+/** k3s and RKE2 set `force-new-cluster` only for their `--cluster-reset`, and write the settings again at each start. */
+export const isForced = (host: Host): boolean =>
+  !isRancher(host) && isSwitchedOn(host.settings, 'force-new-cluster');
 
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
@@ -154,6 +159,16 @@ export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
 export function promoteCommand(ctl: string, url: string): string {
   const id = `$(${ctl} member list | grep -F ${argument(url)} | cut -d, -f1)`;
   return `until ${ctl} member promote "${id}"; do sleep 2; done`;
+}
+
+/** Returns the step that goes before any remedy for a lost WAL, if the WAL may only be in its former place. */
+export function strandedWalSteps({ strandedWalDir, host }: HostFacts): RemedyStep[] {
+  if (strandedWalDir === undefined) return [];
+  return [
+    step(
+      `${strandedWalDir} still holds a WAL. If wal-dir was set without moving it, nothing is lost: stop etcd, remove wal-dir from ${settingsPlace(host)}, and skip the other steps.`,
+    ),
+  ];
 }
 
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */

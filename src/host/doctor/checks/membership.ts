@@ -376,11 +376,18 @@ export const checkPeers: HostCheck = (facts) => {
 export const checkClientUrls: HostCheck = ({ own, host, pairs }) => {
   // Without a client's pair, a rejection says nothing about the real clients.
   const hasClientPair = pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
-  const lacksTls = settingList(host.settings, 'listen-client-urls').every((url) => !addressOf(url).isSecure);
+  if (!own.health?.isHealthy) return undefined;
   const failures = (own.clientFailures ?? []).filter(
-    ({ kind }) => kind === 'silent' || hasClientPair || (lacksTls && host.clients.length > 0),
+    ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
   );
-  if (failures.length === 0 || !own.health?.isHealthy) return undefined;
+  const [rejection] = own.clientFailures ?? [];
+  if (failures.length === 0)
+    return (
+      rejection &&
+      notChecked(
+        `${rejection.url} accepts no certificate of this host (${rejection.reason}); to try that of a client, export ETCDCTL_CERT and ETCDCTL_KEY`,
+      )
+    );
   return {
     summary: 'clients cannot use an advertised URL of this member',
     proof: failures.map(({ url, reason }) => `${url}: ${reason}`),

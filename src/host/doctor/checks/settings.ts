@@ -8,12 +8,13 @@ import { dataDirOf, type Host, mountOf } from '../../host.ts';
 import { freePathFor } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
-import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
+import { settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
 import { knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import {
   changeSteps,
+  isForced,
   doctorCommand,
   restartSteps,
   settingsPlace,
@@ -191,7 +192,7 @@ function changesFor({ settings }: Host, version: Version): SettingChanges | unde
 
 export const checkForcedCluster: HostCheck = (facts) => {
   const { settings } = facts.host;
-  if (!isSwitchedOn(settings, 'force-new-cluster')) return undefined;
+  if (!isForced(facts.host)) return undefined;
   const memberCount = knownMembersOf(facts).length;
   const changes = new Map([['force-new-cluster', undefined] as const]);
   const values = new Map([...settings.values].filter(([name]) => name !== 'force-new-cluster'));

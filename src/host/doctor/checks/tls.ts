@@ -169,10 +169,14 @@ export const checkExpiry: HostCheck = (facts) => {
   const invalid = datedCertificates(facts).filter(({ certificate }) => !isValidAt(certificate, nowMs));
   if (invalid.length === 0) return undefined;
   const isEarly = ({ certificate }: Dated): boolean => Date.parse(certificate.validFrom) > nowMs;
+  const nameOf = ({ path, pair, isAuthority, certificate }: Dated): string =>
+    isAuthority && path === pair.path
+      ? `the CA ${certificate.subject.replaceAll('\n', ', ')} in ${path}`
+      : path;
   const lineOf = (one: Dated): string =>
     isEarly(one)
-      ? `${one.path} is valid only from ${dateText(one.certificate.validFrom)}`
-      : `${one.path} expired at ${dateText(one.certificate.validTo)}`;
+      ? `${nameOf(one)} is valid only from ${dateText(one.certificate.validFrom)}`
+      : `${nameOf(one)} expired at ${dateText(one.certificate.validTo)}`;
   const clock = step(`Check the clock first: it shows ${dateText(new Date(nowMs).toISOString())}.`);
   return {
     summary: invalid.every(isEarly) ? 'a certificate is not yet valid' : 'a certificate has expired',
