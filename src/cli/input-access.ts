@@ -1,15 +1,18 @@
 /** Reads the global flags that are needed to reach an input. */
+import { pathArgument } from '../bytes/text/shell.ts';
 import type { Context } from '../input/context.ts';
 import { readIdentities } from '../input/identities.ts';
 import type { CommandCall } from './command.ts';
+import { flagText } from './flags.ts';
 
 /** Throws if an identity file is unreadable, or holds no secret key of age. */
 export function inputAccessOf({
   flags,
   given,
-}: Pick<CommandCall, 'flags' | 'given'>): Pick<Context, 'identities' | 'networkTimeoutMs'> {
+}: Pick<CommandCall, 'flags' | 'given'>): Pick<Context, 'identities' | 'inputFlags' | 'networkTimeoutMs'> {
   return {
     identities: flags.identity.flatMap(readIdentities),
+    inputFlags: flags.identity.map((path) => ` ${flagText('identity')} ${pathArgument(path)}`).join(''),
     // The default of the flag is meant for a lock, and is too short for a network.
     networkTimeoutMs: given.has('timeout') ? flags.timeout : undefined,
   };

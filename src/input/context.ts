@@ -25,6 +25,8 @@ export interface Context {
   stdout?: (bytes: Uint8Array) => void;
   /** Secret keys of age, `AGE-SECRET-KEY-…`, for encrypted inputs. */
   identities?: readonly AgeIdentity[] | undefined;
+  /** The flags that a suggested command needs to read the same input, each with a leading space. */
+  inputFlags?: string | undefined;
   /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
   networkTimeoutMs?: number | undefined;
   /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */

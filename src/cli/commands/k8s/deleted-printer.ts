@@ -2,6 +2,7 @@
 import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { formatTime } from '../../../bytes/text/time.ts';
+import { registryRoot } from '../../../format/kube/registry.ts';
 import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspect/k8s/deleted.ts';
 import { flagText } from '../../flags.ts';
 import { Columns } from '../../print/columns.ts';
@@ -64,20 +65,20 @@ function rowsOf({ namespace = '<none>', objects }: Incident, isVerbose: boolean)
 
 /** Points to `recover` for an incident that is compacted, or for a time before the compaction. */
 function compactionLines(
-  { path, incidents, compactRevision, oldestMs, isLive }: DeletedReport,
+  { path, incidents, compactRevision, oldestMs, isLive, registryPrefix }: DeletedReport,
   sinceMs: number | undefined,
 ): string {
-  const compacted = incidents.find(({ isCompacted }) => isCompacted)?.objects[0];
+  const compacted = incidents
+    .find(({ isCompacted }) => isCompacted)
+    ?.objects.find(({ isGenerated }) => !isGenerated);
   const isBeyond = sinceMs === undefined ? incidents.length === 0 : sinceMs < (oldestMs ?? Infinity);
   if (compactRevision <= 0 || (!compacted && !isBeyond)) return '';
   const time = oldestMs === undefined ? '' : `, about ${secondText(oldestMs)}`;
   const text = `The history is compacted up to revision ${compactRevision}${time}`;
   if (!compacted && incidents.length > 0) return wrapped('', `${text}, so earlier deletions are not listed.`);
-  const until = compacted?.isTimeExact
-    ? secondText(compacted.timeMs! - 1000)
-    : sinceMs === undefined
-      ? 'TIME'
-      : secondText(sinceMs);
+  const until = compacted
+    ? compacted.revision - 1
+    : `before-delete:${registryRoot(registryPrefix)}namespaces/NAME`;
   const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
   return stepLines(
     `${text}. To rebuild an earlier state from the WAL, add ${inputs}`,
@@ -87,15 +88,24 @@ function compactionLines(
 
 function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean): string {
   const restorable = incidents.filter(({ command }) => command !== undefined);
-  const shown = restorable.filter(
-    (one, at) => isVerbose || one.isWholeNamespace || at >= restorable.length - SHOWN_COMMANDS,
-  );
-  const lines = shown.map(({ namespace, isWholeNamespace, objects, command }) => {
+  // Objects can be applied only after their namespace and their definition.
+  const isBasic = ({ isWholeNamespace, namespace }: Incident): boolean =>
+    isWholeNamespace || namespace === undefined;
+  const others = restorable.filter((one) => !isBasic(one));
+  const shown = [...restorable.filter(isBasic), ...(isVerbose ? others : others.slice(-SHOWN_COMMANDS))];
+  const lines = shown.map(({ namespace, isWholeNamespace, objects, isCompacted, command }) => {
     const place = namespace === undefined ? 'outside of namespaces' : `in ${namespace}`;
     const what = isWholeNamespace
       ? `the namespace ${namespace}`
-      : `what was deleted ${place} at ${timeText(objects[0]!)}`;
-    return stepLines(`To bring back ${what}, write its manifests`, command);
+      : `what was deleted ${place} since ${timeText(objects[0]!)}`;
+    const wait =
+      isWholeNamespace && objects[0]!.isPending
+        ? 'It is still terminating: apply the manifests once it is gone'
+        : undefined;
+    return (
+      stepLines(`To bring back ${isCompacted ? 'a part of ' : ''}${what}`, command) +
+      (wait ? stepLines(wait) : '')
+    );
   });
   const hiddenCount = restorable.length - shown.length;
   return [

@@ -29,7 +29,7 @@ const FLAGS = {
     kind: 'boolean',
     text: 'Omit status, ids, addresses and generated objects, for kubectl apply',
   },
-  deleted: { kind: 'boolean', text: 'Write only the objects of --rev or --until that no longer exist' },
+  deleted: { kind: 'boolean', text: 'Write what was deleted after --rev or --until, as it last was' },
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
   'encryption-config': SHARED_FLAGS['encryption-config'],
@@ -77,8 +77,7 @@ async function run(call: ExtractCall): Promise<ExitStatus> {
   writeError(describeUnknownFields(report.unknownFields));
   const isIncomplete = damage.finish(path) !== 'good' || unreadable.length > 0;
   if (call.flags['write-out'] !== 'simple') print(describeExtract(report, isIncomplete));
-  else if (!isEmpty)
-    writeVerdicts(call, extractText(report, { isIncomplete, isApplyReady: options.isApplyReady }));
+  else if (!isEmpty) writeVerdicts(call, extractText(report, { ...options, isIncomplete }));
   for (const cause of new Set(unreadable.map((object) => object.cause))) writeError(hintLines(HINTS[cause]));
   if (isIncomplete) return 'damage';
   return fileCount === 0 ? 'failed' : 'good';
@@ -93,10 +92,14 @@ const HINTS: Readonly<Record<Unreadable['cause'], string>> = {
 
 function extractText(
   { directory, revision, fileCount, leftOut, unreadable, keptVolumes }: ExtractReport,
-  { isIncomplete, isApplyReady }: { isIncomplete: boolean; isApplyReady: boolean },
+  {
+    isIncomplete,
+    isApplyReady,
+    isOnlyDeleted,
+  }: Record<'isIncomplete' | 'isApplyReady' | 'isOnlyDeleted', boolean>,
 ): string {
   const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${directory}`;
-  let text = `${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, as of revision ${revision}\n`;
+  let text = `${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, ${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}\n`;
   for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);
   for (const { reason, count, first } of leftOut)
     text += labeledLine('left out', `${first}${count > 1 ? ` and ${count - 1} more` : ''}: ${reason}`);

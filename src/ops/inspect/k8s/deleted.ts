@@ -40,6 +40,8 @@ export interface DeletedObject {
   timeMs: number | undefined;
   /** Whether the object holds the time of the request. Otherwise the time is that of a write nearby. */
   isTimeExact: boolean;
+  /** Whether the object still exists, because a finalizer delays its deletion. */
+  isPending: boolean;
   /** Whether the object was created again. */
   existsAgain: boolean;
   /** Whether the cluster creates the object by itself, like the pod of a deployment. */
@@ -52,11 +54,11 @@ export interface Incident {
   isWholeNamespace: boolean;
   /** In the order of their revisions. */
   objects: DeletedObject[];
-  /** Last revision before the incident. */
+  /** Last revision before the incident, or that of the compaction if it is later. */
   revision: number;
-  /** Whether that revision is compacted. */
+  /** Whether the compaction has dropped the last intact version of an object that the cluster does not generate. */
   isCompacted: boolean;
-  /** The command that writes the manifests. Undefined if they are compacted, or all generated. */
+  /** The command that writes the manifests. Undefined if all are compacted, generated, or exist again. */
   command: string | undefined;
 }
 
@@ -71,6 +73,8 @@ export interface DeletedReport {
   newestMs: number | undefined;
   /** Whether the input is the directory of a running member. */
   isLive: boolean;
+  /** The `--etcd-prefix` of the API server. */
+  registryPrefix: string;
 }
 
 interface Found extends DeletedObject {
@@ -91,18 +95,18 @@ export function findIncidents(
       clock.find((one) => one.revision > revision);
     const isRecent = ({ objects: list }: Incident): boolean => {
       const { timeMs, isTimeExact, revision } = list.at(-1)!;
-      const latestMs = isTimeExact ? timeMs : (firstAfter(revision)?.timeMs ?? timeMs);
+      const latestMs = isTimeExact ? timeMs : firstAfter(revision)?.timeMs;
       return (latestMs ?? Infinity) >= (options.sinceMs ?? 0);
     };
     const { compactRevision, isLive } = state;
+    const input = `${pathArgument(state.path)}${context.inputFlags ?? ''}`;
     const incidents = groupIncidents(found).map((group): Incident => {
-      const revision = group.objects[0]!.revision - 1;
-      const isCompacted = revision < compactRevision;
-      const incident = { ...group, revision, isCompacted, command: undefined };
-      const isNeeded = group.objects.some(({ isGenerated }) => !isGenerated);
-      return isCompacted || !isNeeded
-        ? incident
-        : { ...incident, command: extractCommand(incident, state.path, options) };
+      const needed = group.objects.filter(({ isGenerated, existsAgain }) => !isGenerated && !existsAgain);
+      const first = (group.isWholeNamespace ? undefined : needed[0]) ?? group.objects[0]!;
+      const isCompacted = needed.some((one) => one.revision <= compactRevision);
+      const incident = { ...group, revision: Math.max(first.revision - 1, compactRevision), isCompacted };
+      const isReadable = needed.some((one) => one.revision > compactRevision || one.isPending);
+      return { ...incident, command: isReadable ? extractCommand(incident, input, options) : undefined };
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
     return {
@@ -112,6 +116,7 @@ export function findIncidents(
       oldestMs,
       newestMs,
       isLive,
+      registryPrefix: objects.registryPrefix,
     };
   });
 }
@@ -163,6 +168,7 @@ async function readDeletions(
         ...time,
         revision: record.main,
         endRevision: Infinity,
+        isPending: true,
         existsAgain: false,
         isGenerated: life.isGenerated,
       };
@@ -174,6 +180,7 @@ async function readDeletions(
       return;
     }
     life.request!.endRevision = record.main;
+    life.request!.isPending = false;
     ended.set(key, [...(ended.get(key) ?? []), life.request!]);
     for (const one of ended.get(key)!) one.existsAgain = false;
     lives.delete(key);
@@ -197,7 +204,9 @@ type Group = Pick<Incident, 'namespace' | 'isWholeNamespace' | 'objects'>;
 function groupIncidents(found: readonly Found[]): Group[] {
   const groups: Group[] = [];
   const open = new Map<string | undefined, { group: Group; endRevision: number }>();
-  for (const { endRevision, ...object } of found) {
+  const isNamespace = ({ kind }: Found): number => Number(kind === 'Namespace');
+  const ordered = found.toSorted((a, b) => a.revision - b.revision || isNamespace(b) - isNamespace(a));
+  for (const { endRevision, ...object } of ordered) {
     const isWholeNamespace = object.kind === 'Namespace';
     const namespace = isWholeNamespace ? object.name : object.namespace;
     const last = open.get(namespace);
@@ -217,8 +226,8 @@ function groupIncidents(found: readonly Found[]): Group[] {
 
 /** Only the command for a namespace that is gone, or going, takes all of it. Any other leaves the live objects alone. */
 function extractCommand(
-  { namespace, isWholeNamespace, objects, revision }: Incident,
-  path: string,
+  { namespace, isWholeNamespace, objects, revision }: Omit<Incident, 'command'>,
+  input: string,
   { registryPrefix, encryptionConfig, walDir }: DeletedOptions,
 ): string {
   const kinds = new Set(objects.filter(({ isGenerated }) => !isGenerated).map(({ resource }) => resource));
@@ -228,7 +237,7 @@ function extractCommand(
     'wal-dir': walDir,
   };
   return [
-    `etcdkit k8s extract ${pathArgument(path)}`,
+    `etcdkit k8s extract ${input}`,
     isWholeNamespace ? [] : argument([...kinds].join(',')),
     namespace === undefined ? [] : `-n ${argument(namespace)}`,
     `--rev ${revision}`,

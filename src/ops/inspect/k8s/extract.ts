@@ -87,6 +87,7 @@ async function writeManifests(
   });
   const writer = new ManifestWriter(objects, staged, isApplyReady ? await readVolumes(objects) : undefined);
   for await (const object of objects.chosen()) writer.add(object);
+  for (const object of objects.recreated) writer.leaveOut(object, 'it exists again');
   const { fileCount, leftOut, unreadable, claimed, unknownFields } = writer;
   return {
     directory,
@@ -153,7 +154,7 @@ class ManifestWriter {
     const { object, unknownFields = [] } = value;
     // For some objects, such as Events, the key alone shows that they are not needed.
     const reason = this.#volumes && reasonToLeaveOut(object ?? { metadata: { name: place.name } }, place);
-    if (reason !== undefined) return this.#leaveOut(stored, reason);
+    if (reason !== undefined) return this.leaveOut(stored, reason);
     if (!object) return void this.unreadable.set(key, whyUnreadable(stored, value));
     this.#write(stored, object);
     for (const field of unknownFields) this.unknownFields.add(field);
@@ -165,7 +166,7 @@ class ManifestWriter {
       });
   }
 
-  #leaveOut({ key }: StoredObject, reason: string): void {
+  leaveOut({ key }: StoredObject, reason: string): void {
     const { count, first } = this.leftOut.get(reason) ?? { count: 0, first: key };
     this.leftOut.set(reason, { reason, count: count + 1, first });
   }

@@ -1,5 +1,5 @@
 /** Reads the Kubernetes objects of a state in key order. */
-import { latin1, prefixEnd } from '../../../bytes/memory/order.ts';
+import { prefixEnd } from '../../../bytes/memory/order.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../../errors.ts';
@@ -23,8 +23,7 @@ import type { Context } from '../../../input/context.ts';
 import { type Deletion, findDeletion } from '../../../state/deletion.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
-import { encodeRevision } from '../../../store/mvcc/record.ts';
-import { eachRecord, type TakeRecord } from '../../../store/mvcc/records.ts';
+import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
 import { findRegistryPrefix } from './prefix.ts';
 import { type IsMeant, meaningOf } from './resource-words.ts';
 
@@ -40,7 +39,7 @@ export interface ObjectsOptions extends StateOptions {
   name?: string | undefined;
   /** Label selector, as for `kubectl -l`. */
   selector?: string | undefined;
-  /** Selects only the objects that no longer exist at the newest revision. */
+  /** Selects the objects that were deleted after the revision, each as it was just before its deletion. */
   isOnlyDeleted?: boolean | undefined;
 }
 
@@ -49,6 +48,8 @@ export interface StoredObject {
   key: string;
   place: RegistryKey;
   entry: KeyEntry;
+  /** Set if the value is not in the state, because it was written after its revision. */
+  bytes?: Uint8Array;
 }
 
 /** Summary of the matching objects that were deleted. */
@@ -86,26 +87,17 @@ export async function readObjects<T>(
       range,
       report: state.report,
     });
-    const deletedKeys = options.isOnlyDeleted ? await keysDeletedAfter(state, pacer) : undefined;
+    const deleted = options.isOnlyDeleted ? await findDeletedKeys(state, pacer) : undefined;
     return await read(
-      new KubeObjects(state, directory, pacer, { ...options, registryPrefix, matches, deletedKeys }),
+      new KubeObjects(state, directory, pacer, { ...options, registryPrefix, matches, deleted }),
     );
   });
-}
-
-/** Returns the keys, in `latin1`, that are deleted between the revision of the state and the newest one, and stay so. */
-async function keysDeletedAfter({ newestRows, revision, report }: State, pacer: Pacer): Promise<Set<string>> {
-  const keys = new Set<string>();
-  const note: TakeRecord = ({ isTombstone, keyStart, keyEnd }, { value }) =>
-    void keys[isTombstone ? 'add' : 'delete'](latin1(value, keyStart, keyEnd));
-  await eachRecord(newestRows, { pacer, report }, note, { from: encodeRevision(revision + 1, 0) });
-  return keys;
 }
 
 interface Selection extends ObjectsOptions {
   registryPrefix: string;
   matches: ((object: JsonObject) => boolean) | undefined;
-  deletedKeys: ReadonlySet<string> | undefined;
+  deleted: ReadonlyMap<string, DeletedKey> | undefined;
 }
 
 export class KubeObjects {
@@ -117,6 +109,8 @@ export class KubeObjects {
   /** A kind name that was requested but has no definition. The name is accepted only if a stored key uses it. */
   #unknownWord: string | undefined;
   #hasUnreadableDefinition = false;
+  /** With `isOnlyDeleted`, the selected objects that were deleted, but exist again. {@link chosen} fills it. */
+  readonly recreated: StoredObject[] = [];
   readonly #deletions = { count: 0, revision: 0 };
 
   constructor(state: State, directory: KeyDirectory, pacer: Pacer, options: Selection) {
@@ -139,11 +133,13 @@ export class KubeObjects {
   /** Yields the selected objects in key order. Throws `kube.kind` for an unknown kind. */
   async *chosen(): AsyncGenerator<StoredObject, void> {
     let isAnyMeant = false;
-    for await (const object of this.#all()) {
+    for await (const object of this.#options.deleted ? this.#deleted() : this.#all()) {
       isAnyMeant ||= this.#isMeant(object.place);
       if (!this.isChosen(object.place)) continue;
       if (object.entry.isDeleted) this.#noteDeletion(object.entry.modRevision);
-      else if (this.#passesFilters(object)) yield object;
+      else if (!this.#passesSelector(object)) continue;
+      else if (this.#options.deleted?.get(object.entry.key)?.existsAgain) this.recreated.push(object);
+      else yield object;
     }
     if (!isAnyMeant && this.#unknownWord !== undefined) {
       if (this.#hasUnreadableDefinition)
@@ -157,6 +153,20 @@ export class KubeObjects {
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(this.#unknownWord)}`, {
         hint: `to list the stored types: etcdkit k8s kinds ${pathArgument(this.state.path)}`,
       });
+    }
+  }
+
+  /** Yields the last intact version of each object that was deleted after the revision. Later versions come last. */
+  async *#deleted(): AsyncGenerator<StoredObject, void> {
+    const { deleted, registryPrefix } = this.#options;
+    for await (const object of this.#all()) {
+      const one = deleted!.get(object.entry.key);
+      if (one && !one.later) yield object;
+    }
+    for (const [name, { later }] of deleted!) {
+      const key = Buffer.from(name, 'latin1').toString();
+      const place = parseRegistryKey(key, registryPrefix);
+      if (place && later) yield { key, place, ...later };
     }
   }
 
@@ -193,9 +203,8 @@ export class KubeObjects {
     return this.#options.registryPrefix;
   }
 
-  #passesFilters(stored: StoredObject): boolean {
-    const { matches, deletedKeys } = this.#options;
-    if (deletedKeys?.has(stored.entry.key) === false) return false;
+  #passesSelector(stored: StoredObject): boolean {
+    const { matches } = this.#options;
     const object = matches && this.readableObjectOf(stored)?.object;
     return !matches || (object !== undefined && matches(object));
   }
@@ -254,12 +263,12 @@ export class KubeObjects {
 
   /** Decodes the name and kind of an object. */
   headOf(object: StoredObject): KubeHead {
-    return this.#judged(object, decodeKubeHead(this.state.valueOf(object.entry)));
+    return this.#judged(object, decodeKubeHead(object.bytes ?? this.state.valueOf(object.entry)));
   }
 
   /** Decodes the whole object. */
   valueOf(object: StoredObject): KubeValue {
-    return this.#judged(object, decodeKubeValue(this.state.valueOf(object.entry)));
+    return this.#judged(object, decodeKubeValue(object.bytes ?? this.state.valueOf(object.entry)));
   }
 
   /** Reports a finding if the value failed to decode, and returns the value. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../../src/input/context.ts';
@@ -72,4 +72,32 @@ test('takes all of a namespace that is still terminating', async (t) => {
   ]);
   assert.deepEqual(namesOf([incident!]), [['shop', 'a']]);
   assert.match(incident!.command!, / -n shop --rev 3 --apply-ready /);
+});
+
+test('writes each object of an incident as it was just before its own deletion', async (t) => {
+  const versionAt = (main: number, name: string, metadata: object): Pair =>
+    objectAt(main, `configmaps/shop/${name}`, 'ConfigMap', { namespace: 'shop', ...metadata });
+  const [incident] = await incidentsOf(t, [
+    mapAt(2, 'first', 0),
+    mapAt(3, 'changed', 0),
+    mapDeletedAt(4, 'first'),
+    versionAt(5, 'changed', { labels: { state: 'last' } }),
+    versionAt(6, 'new', { labels: { state: 'last' } }),
+    versionAt(7, 'changed', { labels: { state: 'going' }, deletionTimestamp: timeAt(0) }),
+    mapDeletedAt(8, 'new'),
+  ]);
+  const cwd = scratch(t);
+  runPrinted(incident!.command!, cwd);
+  const texts = readdirSync(join(cwd, 'shop-3')).map((name) =>
+    readFileSync(join(cwd, 'shop-3', name), 'utf8'),
+  );
+  assert.deepEqual(
+    texts.map((one) => /state: (\w+)/.exec(one)?.[1]),
+    ['last', undefined, 'last'],
+  );
+});
+
+test('lists a deletion after the last dated write for any --since', async (t) => {
+  const incidents = await incidentsOf(t, [mapAt(2, 'a', 0), mapDeletedAt(3, 'a')], Date.parse(timeAt(50)));
+  assert.deepEqual(namesOf(incidents), [['a']]);
 });
