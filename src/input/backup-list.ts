@@ -67,7 +67,7 @@ export interface BackupList {
 const DEPTH_MAX = 3;
 /** Allowed difference between the clocks of this host and of the host that wrote a backup. */
 export const CLOCK_SKEW_MS = 5 * 60_000;
-const ZONE_OFFSET_MS_MAX = 14 * 3_600_000;
+export const ZONE_OFFSET_MS_MAX = 14 * 3_600_000;
 const LISTINGS_AT_ONCE = 8;
 
 /**
@@ -276,7 +276,7 @@ export function areNamedByTime(backups: ReadonlyArray<{ path: string }>, nowMs: 
  */
 function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
   const latestMs = Date.now() + CLOCK_SKEW_MS;
-  const named = new Map(backups.map((backup) => [backup, timeInName(backup.path)]));
+  const named = new Map(backups.map((backup) => [backup, timeInName(backup.path, backup.modifiedMs)]));
   const isNamed = areNamedByTime(backups, Date.now());
   const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number => modifiedMs;
   const isPostdated = (backup: ListedBackup): boolean => !isNamed && timeOf(backup) > latestMs;

@@ -26,6 +26,7 @@ const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 /** A date, with or without a time of day. It is a lookahead, so that the digits of a host name hide no later date. */
 const DATE_AND_TIME =
   /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?([0-2]\d)[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?)?)(?!\d))/g;
+const DAY_MS = 86_400_000;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -88,6 +89,7 @@ const TEXT_NAME = /\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i;
 /** Names that are not backups in any folder. */
 const OTHER_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [TEMPORARY_NAME, 'temporary file'],
+  [/\.db\.gz(?:\.age)?\.disputed$/, 'another member had different data at the time of this backup'],
   [/^\./, 'hidden file'],
   [CHECKSUM_NAME, 'checksum or signature'],
   [TEXT_NAME, 'not named like a backup'],
@@ -101,8 +103,11 @@ export function isNamedAsBackup(path: string): boolean {
   return LAYOUTS.some(({ backup }) => backup?.test(resolve(path)));
 }
 
-/** Returns the time in the name of a backup or of its folder, in milliseconds since 1970, or NaN. The default zone is UTC. */
-export function timeInName(path: string): number {
+/**
+ * Returns the time in the name of a backup or of its folder, in milliseconds since 1970, or NaN. The default zone is UTC.
+ * If the name has only a date, `modifiedMs` selects the time within that day.
+ */
+export function timeInName(path: string, modifiedMs = 0): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
   const seconds = /-(1\d{9})(?:\.[^/]*)?$/.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
@@ -112,7 +117,10 @@ export function timeInName(path: string): number {
   const [zoneHours = '+00', zoneMinutes = '00'] = zone;
   const hours =
     half === undefined ? hour : String((Number(hour) % 12) + (/p/i.test(half) ? 12 : 0)).padStart(2, '0');
-  return Date.parse(`${year}-${month}-${day}T${hours}:${minute}:${second}${zoneHours}:${zoneMinutes}`);
+  const timeMs = Date.parse(
+    `${year}-${month}-${day}T${hours}:${minute}:${second}${zoneHours}:${zoneMinutes}`,
+  );
+  return match[5] ? timeMs : Math.min(Math.max(timeMs, modifiedMs), timeMs + DAY_MS - 1);
 }
 
 /** Returns the last of the longest matches. */

@@ -38,7 +38,7 @@ import { streamBackup } from './snapshot/fetch.ts';
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
 /** Jobs that start within this time can get their revisions in either order. */
 const CONCURRENT_MS = 1000;
-const FAILED_SUFFIX = /\.(?:damaged|unchecked)$/;
+const FAILED_SUFFIX = /\.(?:damaged|unchecked|disputed)$/;
 
 export interface BackupOptions extends EndpointOptions {
   /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */
@@ -84,6 +84,7 @@ interface Fetched extends BackupName {
 /**
  * Takes, verifies, stores and reads back a backup, and then prunes. Throws if no good backup was stored, and then has
  * removed nothing. A backup that fails its check is still stored, with the suffix `.damaged` or `.unchecked`.
+ * One that another member contradicts gets `.disputed`.
  */
 export async function takeBackup(options: BackupOptions, context: Context): Promise<BackupReport> {
   const began = performance.now();
@@ -108,8 +109,9 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   using __ = onDispose(() => packed.discard());
   const checkOf = await packBackup(fetched.path, { packed, encryption }, context);
   const isUnchecked = damage !== undefined && leavesUnchecked(damage);
-  const suffix = isUnchecked ? '.unchecked' : '.damaged';
-  const name = formatBackupName(fetched, encryption !== undefined) + (damage ? suffix : '');
+  const isDisputed = fetched.dispute instanceof CorruptError;
+  const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : isDisputed ? '.disputed' : '';
+  const name = formatBackupName(fetched, encryption !== undefined) + suffix;
   const path = childOf(folder, name);
   await destination.store(name, packed, checkOf(path));
   if (damage) {
@@ -148,7 +150,7 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
     { destination, fetched, earlier: prunable, highest: own[0], keep: options.keep, pruned },
     context,
   );
-  const keptCount = earlier.length - pruned.length + 1;
+  const keptCount = earlier.length - pruned.length + Number(!isDisputed);
   const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
   return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
 }

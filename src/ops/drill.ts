@@ -3,7 +3,7 @@
  * compares the keys that the server returns with the stored ones. The member has a new cluster id and no peers.
  */
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { onDispose } from '../bytes/closing.ts';
 import { removeTree } from '../bytes/disk/staging.ts';
 import { plural } from '../bytes/text/humanize.ts';
@@ -20,9 +20,11 @@ import {
   postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
+import { isNamedAsText } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { streamSourceOf } from '../input/sources.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
+import { parseBackupName } from './backup/name.ts';
 import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
 import { freeUrls, startDrillServer } from './drill/server.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
@@ -186,5 +188,16 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
   if (list.isFolder && !newest) throw noBackupError(list);
+  for (const { path, reason, isKnown } of list.skipped)
+    if (!isKnown && !isNamedAsText(basename(path))) context.notice?.(`${path} is skipped: ${reason}`);
+  const own = newest && parseBackupName(basename(newest.path));
+  const higher = list.backups.find(({ path }) => {
+    const other = parseBackupName(basename(path));
+    return own && other?.clusterId === own.clusterId && other.revision > own.revision;
+  });
+  if (higher)
+    context.notice?.(
+      `Warning: the revision fell, as after a wipe or a restore: ${higher.path} has a higher one`,
+    );
   return newest ?? { path: operand };
 }

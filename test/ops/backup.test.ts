@@ -151,6 +151,8 @@ test('takes the later of two members that differ, and prunes nothing', async (t)
   await run(later!, folder);
   const { endpoint, failure, pruned } = await run(first!, folder, { fallbacks: [later!.endpoint], keep: 1 });
   assert.deepEqual([endpoint, failure?.code, pruned], [later!.endpoint, 'backup.unhealthy', []]);
+  assert.match(readdirSync(folder).at(-1)!, /\.disputed$/);
+  assert.equal((await verifyAll([folder])).backups.length, 1);
 });
 
 test('prunes nothing if the members cannot be compared', async (t) => {

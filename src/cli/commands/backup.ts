@@ -4,7 +4,7 @@ import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
 import { UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { locationOf } from '../../input/operand.ts';
-import type { BackupReport } from '../../ops/backup.ts';
+import type { BackupOptions, BackupReport } from '../../ops/backup.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { askedOrHostCluster } from '../connection-flags.ts';
 import { type Flags, flagText } from '../flags.ts';
@@ -45,18 +45,6 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
   const { flags } = call;
   const destination = call.operands[0]!;
   const format = formatOrMetrics(call);
-  const server = await askedOrHostCluster(call);
-  if (!server) {
-    const hint = 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS';
-    throw new UsageError(
-      'usage.arguments',
-      `backup needs ${flagText('endpoints')}, because this host has no etcd`,
-      { hint },
-    );
-  }
-  // An unset variable in the shell must not turn the encryption off.
-  if (call.given.get('encrypt-to') === '')
-    throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
   const file = flags.output === undefined ? undefined : await import('../../ops/snapshot/metrics-file.ts');
   file?.assertMetricsPath(flags.output!, []);
   const { takeBackup } = await import('../../ops/backup.ts');
@@ -67,8 +55,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
     else if (format === 'prometheus') writeReport(text);
   };
 
-  const options = { ...server, destination, keep: flags.keep, recipients: flags['encrypt-to'] };
-  const report = await takeBackup(options, context).catch((error: unknown) => {
+  const job = async (): Promise<BackupReport> => await takeBackup(await readOptions(call), context);
+  const report = await job().catch((error: unknown) => {
     try {
       writeMetrics(undefined);
     } catch (failure) {
@@ -82,6 +70,27 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
     choosePrinter({ ...call, flags: { ...flags, 'write-out': format } })({ entries: [jobEntry(report)] });
   writeMetrics(report);
   if (report.failure) throw report.failure;
+}
+
+async function readOptions(call: CommandCall<typeof FLAGS>): Promise<BackupOptions> {
+  const server = await askedOrHostCluster(call);
+  if (!server)
+    throw new UsageError(
+      'usage.arguments',
+      `backup needs ${flagText('endpoints')}, because this host has no etcd`,
+      {
+        hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
+      },
+    );
+  // An unset variable in the shell must not turn the encryption off.
+  if (call.given.get('encrypt-to') === '')
+    throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
+  return {
+    ...server,
+    destination: call.operands[0]!,
+    keep: call.flags.keep,
+    recipients: call.flags['encrypt-to'],
+  };
 }
 
 function jobText(report: BackupReport): string {

@@ -210,6 +210,18 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
     'the proxy wants a password',
     'add it to the URL of the proxy',
   ],
+  [
+    /^InvalidObjectState$/,
+    's3.failed',
+    'it is archived',
+    'restore it first, as with aws s3api restore-object',
+  ],
+  [
+    /^ERR_INVALID_CHAR$/,
+    'io.permission',
+    'a credential has an invalid character',
+    'remove the line break at its end',
+  ],
   [/^ProxyRefused$/, 's3.failed', 'the proxy has not opened a tunnel', 'check HTTPS_PROXY and NO_PROXY'],
   [/CERT|SIGNATURE$/, 's3.failed', 'the certificate of the server is not trusted', 'set AWS_CA_BUNDLE'],
   [/^(?:ECONNRESET|EPIPE)$/, 's3.failed', 'the connection was closed', ENDPOINT_HINT],

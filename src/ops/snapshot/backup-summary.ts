@@ -7,6 +7,7 @@ import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
   areNamedByTime,
   CLOCK_SKEW_MS,
+  ZONE_OFFSET_MS_MAX,
   type ListedBackup,
   type SkippedFile,
 } from '../../input/backup-list.ts';
@@ -55,6 +56,8 @@ export interface BackupSummary {
   maxAgeMs: number | undefined;
   /** Whether there is a maximum age, and no backup is within it. */
   isTooOld: boolean;
+  /** Whether only the date in the name of the newest backup exceeds the maximum age, in any time zone. */
+  isOldByName: boolean;
   /** Backups with a time in the future. They never count as the newest, or they would hide a stopped backup job. */
   postdated: CheckedBackup[];
 }
@@ -109,7 +112,8 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   const { nowMs, maxAgeMs, skipped = [] } = options;
   // If two files have the same time, the later name counts as newer.
   const isNamed = areNamedByTime(checked, nowMs);
-  const timeOf = ({ path }: CheckedBackup): number => (isNamed ? timeInName(path) : 0);
+  const timeOf = ({ path, modifiedMs }: CheckedBackup): number =>
+    isNamed ? timeInName(path, modifiedMs) : 0;
   const byTime = checked
     .toReversed()
     .sort((a, b) => timeOf(b) - timeOf(a) || (b.modifiedMs ?? 0) - (a.modifiedMs ?? 0));
@@ -137,6 +141,9 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
         : newestGood.revision > previousGood.revision,
     maxAgeMs,
     isTooOld,
+    isOldByName:
+      !isTooOld &&
+      nowMs - timeInName(newest?.path ?? '', nowMs) > (maxAgeMs ?? Infinity) + ZONE_OFFSET_MS_MAX,
     postdated,
   };
 }

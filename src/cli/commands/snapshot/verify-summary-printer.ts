@@ -61,11 +61,17 @@ export function backupWarnings({
   hasAdvanced,
   newestGood,
   previousGood,
+  newest,
+  isOldByName,
 }: BackupSummary): string[] {
   const warnings = postdated.map(
     ({ path, modifiedMs }) =>
       `the time of ${path}, ${timeText(modifiedMs!)}, is in the future and is ignored`,
   );
+  if (isOldByName)
+    warnings.push(
+      `by the date in its name, ${newest!.path} is too old; it may be a new copy of an old backup`,
+    );
   if (hasAdvanced === false && newestGood && previousGood) {
     warnings.push(
       `the revision ${newestGood.revision! < previousGood.revision! ? 'fell, as after a wipe or a restore' : 'did not advance'}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
