@@ -3,6 +3,7 @@ import {
   appendFileSync,
   chmodSync,
   copyFileSync,
+  cpSync,
   mkdirSync,
   readFileSync,
   rmSync,
@@ -51,6 +52,8 @@ function writeArchive(arch) {
   for (const [shell, file] of Object.entries(COMPLETIONS))
     writeFileSync(join(folder, 'completions', file), run(process.execPath, [PROGRAM, 'completion', shell]));
   copyFileSync('packaging/etcdkit.1', join(folder, 'etcdkit.1'));
+  // Hints name the runbooks by these paths.
+  cpSync('docs', join(folder, 'docs'), { recursive: true });
   copyFileSync('LICENSE', join(folder, 'LICENSE'));
   const notices = join(folder, 'THIRD-PARTY.txt');
   copyFileSync('dist/package/THIRD-PARTY.txt', notices);

@@ -128,7 +128,7 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
       `etcdkit convert ${file} --to bolt -o NEW`,
     ],
     'free-space': [
-      'to free space and clear the alarm before the restore',
+      'to drop the history and the alarm (if live keys fill the quota, add --delete-prefix)',
       `etcdkit edit ${file} --compact --disarm -o edited.db`,
     ],
     'check-member': ['the WAL beside it can hold later writes; to check both', `etcdkit verify ${file}`],

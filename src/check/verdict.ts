@@ -86,7 +86,7 @@ export function changed(path: string, kind: InputKind, file: string): VerifyRepo
   const error = new ToolError(
     'backup.changing',
     `${file} changed while it was read, ${TRIES} times in a row`,
-    { where: { file }, hint: 'take a backup from the running member: etcdctl snapshot save FILE' },
+    { where: { file }, hint: 'take a backup from the running member: etcdkit ctl --host snapshot save FILE' },
   );
   return {
     ...unreadable(path, kind, error),

@@ -105,7 +105,7 @@ export function assertUnchanged(database: Database): void {
 export function changedWhileRead({ source }: { source: Pick<Source, 'name'> }): ToolError {
   return new ToolError('backup.changing', `CHANGED WHILE READ: an etcd is writing to ${source.name}`, {
     where: { file: source.name },
-    hint: 'take a backup from the running member: etcdctl snapshot save FILE',
+    hint: 'take a backup from the running member: etcdkit ctl --host snapshot save FILE',
   });
 }
 

@@ -31,7 +31,7 @@ for (const [name, archive] of Object.entries({
     for (const noun of ['snapshot', 'bundle'])
       assert.match(
         runProgram([noun, 'verify', path, '--verbose']).stdout,
-        /GOOD[^]*revision 3 [^]*occurs again/,
+        /GOOD\n.*revision 3,[^]*occurs again/,
       );
     assert.match(
       runProgram(['snapshot', 'restore', path, '--data-dir', `${path}.etcd`]).stdout,

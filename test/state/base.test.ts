@@ -176,7 +176,7 @@ test('copied-while-running: reports the damage and restores revision 9924', asyn
     assert.equal(exitCode, 3);
     assert.match(
       stdout,
-      /9,913 of 9,913 revisions above the last compaction[^]*etcd would apply 101 writes again/,
+      /etcd would apply 101 writes again[^]*9,913 of 9,913 revisions above the last compaction/,
     );
   }
   const dataDir = join(scratch(t), 'restored');

@@ -7,7 +7,7 @@ const CONTINUATION = /\n(?: {3,}| {2}(?![\w .-]{1,10} {2}|(?:hint|at|caused by|n
 export const unwrapped = (text: string): string => text.replaceAll(CONTINUATION, ' ');
 
 const PRINTS_SENTENCES =
-  /^(?:(?:snapshot|bundle|wal|kv) )?(?:verify|restore|save)|^(?:recover|upgrade|compare|drill|edit|migrate)/;
+  /^(?:(?:snapshot|bundle|wal) )?(?:verify|restore|save)|^(?:recover|upgrade|compare|drill|edit|migrate)/;
 
 /** Returns the standard output of a command, unwrapped if it consists of sentences. */
 export const unwrappedOutput = (argv: readonly string[], stdout: string): string =>

@@ -31,12 +31,20 @@ const REQUEST_SIZE_MAX = 2 << 20;
 
 type Arguments = CtlArguments<typeof CTL_FLAGS>;
 
+/** etcdctl lacks the short form that all other commands have. */
+function withJsonAsFormat(argv: readonly string[]): string[] {
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  return argv.map((word, at) =>
+    at < end && word === flagText('json') ? `${flagText('write-out')}=json` : word,
+  );
+}
+
 /** Runs the command and returns its exit code. Never throws. */
 export async function runCtl(invocation: Invocation, program: string): Promise<number> {
   const { environment } = invocation;
   let isDebug = false;
   try {
-    const argv = exactArguments(invocation.argv);
+    const argv = withJsonAsFormat(exactArguments(invocation.argv));
     const request = readCompletionRequest(argv);
     if (request) {
       printCtlCompletions(request);

@@ -191,7 +191,10 @@ function describeContent({ kind, facts, layers, findings }: VerifyReport): strin
     const hasLostRow = findings.some(({ severity, where }) => severity !== 'note' && where.bucket === 'meta');
     const never = facts.members === undefined || hasLostRow ? 'compaction unknown' : 'never compacted';
     const compact = facts.compactRevision === undefined ? never : `compacted at ${facts.compactRevision}`;
-    parts.push(`revision ${facts.revision} (${compact})`, `${facts.keys} keys in ${facts.records} records`);
+    parts.push(
+      `revision ${facts.revision} (${compact})`,
+      `${plural(facts.keys!, 'key')} in ${plural(facts.records!, 'record')}`,
+    );
   } else if (
     layers.some(({ layer, status, lossy }) => layer === 'content' && (status === 'incomplete' || lossy > 0))
   )

@@ -52,15 +52,17 @@ export function renderPage(
   const explanation = damage
     ? markup`The first finding: ${redaction.finding(damage).message}.`
     : typeof space === 'object' && explainSpace(space, { isFull }, redaction);
+  // A good second input is described in the section on the differences.
+  const inputs = other && other.verified.damageCount > 0 ? [verified, other.verified] : [verified];
   const date = formatTime(Math.floor(nowMs / 1000) * 1000);
   const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
     <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
     <meta name="viewport" content="width=device-width, initial-scale=1">
-    <title>${describeVerifyVerdict(verified)}: ${verified.path}</title><style>${new Markup(STYLESHEET)}</style></head><body>
+    <title>${inputs.map((one) => `${describeVerifyVerdict(one)}: ${one.path}`).join('; ')}</title><style>${new Markup(STYLESHEET)}</style></head><body>
     <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
     ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
-    <main>${verdict(verified, explanation)}${facts(verified)}
+    <main>${inputs.map((one) => verdict(one, one === verified && explanation))}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}

@@ -32,6 +32,7 @@ export async function writeHtmlReport(
   const paths = [path, other, walDir].filter((input) => input !== undefined);
   const file = new OutputFile(output, { inputs: paths }, context);
   const figures = await gatherFigures(path, options, context);
+  figures.verified.next.inputFlags = context.inputFlags ?? '';
   const text = renderPage(figures, new Redaction({ hidesKeys }), Date.now());
   await file.writeText(text);
   const inputs = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];

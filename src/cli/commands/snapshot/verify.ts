@@ -1,5 +1,4 @@
 /** The `snapshot verify` command. */
-import { pathArgument } from '../../../bytes/text/shell.ts';
 import { locationOf } from '../../../input/operand.ts';
 import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
@@ -99,7 +98,7 @@ export async function runVerify(
   const verifyOne = await loadVerifier(server);
   // A summary has one line per backup, so notices about unpacking go to the log.
   if (!printer) context.notice = (line) => context.log.info({}, line);
-  const inputFlags = flags.identity.map((path) => ` ${flagText('identity')} ${pathArgument(path)}`).join('');
+  const { inputFlags = '' } = context;
   const summary = await verifySeries(
     inputs,
     {

@@ -77,7 +77,7 @@ export class DigestCheck {
       return;
     throw new ToolError('backup.changing', `${name} changed while it was read`, {
       where: { file: name },
-      hint: 'restore from a copy that is not being written; for a running member use etcdctl snapshot save FILE',
+      hint: 'restore from a copy that is not being written; for a running member, use: etcdkit ctl --host snapshot save FILE',
     });
   }
 

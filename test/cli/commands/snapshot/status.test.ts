@@ -47,7 +47,7 @@ test('treats a SHA-256 mismatch as damage, but as a warning under --compat', () 
     assert.equal(native.exitCode, 3);
 
     const compat = runProgram(['snapshot', 'status', path, '--compat=3.6']);
-    assert.equal(compat.stdout, native.stdout);
+    assert.equal(compat.stdout, '60bde843, 19, 12, 41 kB, 3.6.0\n');
     assert.match(compat.stderr, /\twarn\tsnapshot\/status\t.*SHA-256/);
     assert.equal(compat.exitCode, 0);
   } finally {
