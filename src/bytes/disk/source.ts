@@ -7,6 +7,9 @@ import { CorruptError, ToolError } from '../../errors.ts';
 import { ioError } from './io-error.ts';
 import { ReadAhead } from './read-ahead.ts';
 
+/** Blocks of 512 bytes between two hints that show a cold file. Program code and metadata cause fewer. */
+const COLD_BLOCKS_MIN = 2048;
+
 export interface Source {
   /** Name used in messages. */
   readonly name: string;
@@ -61,8 +64,8 @@ export class FileSource implements Source {
   readonly #path: string;
   #isOpen = true;
   #ahead: ReadAhead | undefined;
-  /** Number of blocks that the process had read from disks when `readAhead` was first called. */
-  #blocksAtFirstHint: number | undefined;
+  /** Number of blocks that the process had read from disks when `readAhead` was last called. */
+  #blocksAtLastHint: number | undefined;
 
   /** `name` is used in messages. */
   constructor(path: string, name = path) {
@@ -111,8 +114,9 @@ export class FileSource implements Source {
   readAhead(): void {
     if (this.#ahead) return;
     const blocks = process.resourceUsage().fsRead;
-    this.#blocksAtFirstHint ??= blocks;
-    if (blocks > this.#blocksAtFirstHint) this.#ahead = new ReadAhead(this.#path, this.size);
+    const isCold = blocks - (this.#blocksAtLastHint ?? blocks) >= COLD_BLOCKS_MIN;
+    this.#blocksAtLastHint = blocks;
+    if (isCold) this.#ahead = new ReadAhead(this.#path, this.size);
   }
 
   close(): void {

@@ -20,6 +20,11 @@ export class Pacer {
     this.#progress = options.progress;
   }
 
+  /** Returns a pacer with the same signal, for a job that runs beside the one that reports the progress. */
+  withoutProgress(): Pacer {
+    return new Pacer({ signal: this.#signal });
+  }
+
   /** Returns whether the time slice is used up. Hot loops call it before `yieldIfDue` to avoid a needless `await`. */
   isDue(): boolean {
     return performance.now() >= this.#turnEndsAt;

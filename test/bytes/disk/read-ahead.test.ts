@@ -45,11 +45,11 @@ test('starts when reads reach the disk, and stops when the source is closed', as
   let fsRead = 100;
   t.mock.method(process, 'resourceUsage', () => ({ fsRead }));
   const stop = t.mock.method(ReadAhead.prototype, 'stop');
-  for (const blocksPerHint of [0, 8]) {
+  for (const blocksPerHint of [0, 8, 4096]) {
     const source = openFile(path);
     for (let hint = 0; hint < 3; hint++, fsRead += blocksPerHint) source.readAhead();
     source.close();
-    assert.equal(stop.mock.callCount(), blocksPerHint === 0 ? 0 : 1);
+    assert.equal(stop.mock.callCount(), blocksPerHint < 4096 ? 0 : 1);
   }
   await (stop.mock.calls[0]!.this as ReadAhead).done;
 });
