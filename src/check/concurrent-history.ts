@@ -10,7 +10,7 @@ import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../by
 import { CorruptError, UnsupportedError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import type { Database } from '../store/database.ts';
-import { BOLT_DRY_RUN, type CopiedRows, type PageObserver, type RewriteTarget } from '../store/rewrite.ts';
+import { type CopiedRows, NO_TARGET, type PageObserver, type RewriteTarget } from '../store/rewrite.ts';
 import { HistoryCheck } from './history.ts';
 
 /** Rewrites `bolt` into `target`, and passes the leaves of bucket `key` to `history`. */
@@ -40,7 +40,7 @@ export async function rewriteCheckingHistory<Written>(
   const confirm = async (): Promise<void> => {
     if ((await start().result.catch(() => undefined)) === source.fingerprint) return;
     const again = new BoltFile(source);
-    await rewrite(again, new HistoryCheck(again), BOLT_DRY_RUN);
+    await rewrite(again, new HistoryCheck(again), NO_TARGET);
   };
   // The SHA-256 of a backup gets a core first, because it can take longer than everything else.
   void nextTurn()

@@ -90,6 +90,7 @@ export class HistoryCheck {
   leaf(page: Page): void {
     const { bytes, count } = page;
     const record = this.#record;
+    this.#keys.prepare(page);
     for (let i = 0; i < count; i++) {
       const start = page.keyStart(i);
       const keySize = page.keySize(i);
@@ -111,7 +112,7 @@ export class HistoryCheck {
         this.lost();
       }
       this.#checkSequence(page, start);
-      if (!wrong) this.#checkRecord(page, start, ELEMENT_SIZE + valueEnd - start);
+      if (!wrong) this.#checkRecord(page, i, ELEMENT_SIZE + valueEnd - start);
     }
   }
 
@@ -162,7 +163,8 @@ export class HistoryCheck {
     if (main >= this.#expectedMain) this.#expectedMain = main + 1;
   }
 
-  #checkRecord(page: Page, at: number, size: number): void {
+  #checkRecord(page: Page, index: number, size: number): void {
+    const at = page.keyStart(index);
     const record = this.#record;
     if (record.isEmpty && !record.isTombstone) {
       if (record.main > this.#compactRevision) {
@@ -183,7 +185,7 @@ export class HistoryCheck {
       return;
     }
     const keys = this.#keys;
-    keys.find(page.bytes, record.keyStart, record.keyEnd);
+    keys.findPrepared(index, page.bytes, record.keyStart, record.keyEnd);
     if (record.main <= this.#compactRevision && (record.isTombstone || !keys.isNew))
       this.isCompactionDue = true;
     if (record.isTombstone) this.#checkTombstone(page, at);

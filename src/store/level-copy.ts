@@ -5,6 +5,7 @@ import { crc32c } from '../bytes/hash/crc32c.ts';
 import { latin1, showBytes } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { type FindingSink, UnsupportedError } from '../errors.ts';
+import type { Page } from '../format/bolt/page.ts';
 import { Changes } from './backend/changes.ts';
 import {
   bucketsOf,
@@ -21,6 +22,7 @@ import {
   type CopiedRows,
   type Edits,
   type RewriteTarget,
+  NULL_WRITER,
   type RowSource,
   type RowWriter,
 } from './rewrite.ts';
@@ -84,8 +86,6 @@ function levelOutput<Written>(
   });
 }
 
-const NULL_WRITER: RowWriter = { beginBucket() {}, add() {}, addPair() {}, endBucket() {} };
-
 /** Throws unless the LevelDB at `path` has the hash and record count that were written. */
 export async function verifyWrittenLevel(path: string, written: CopiedRows, pacer: Pacer): Promise<void> {
   using view = closing(LevelView.open(path));
@@ -126,7 +126,7 @@ export async function copyLevelRows(
       if (size > pair.length) pair = new Uint8Array(2 * size);
       pair.set(key);
       pair.set(value, key.length);
-      writer.add(pair, 0, key.length, value.length);
+      writer.addPair(key, value);
       hash = crc32c(pair, hash, 0, size);
       recordCount++;
       doneBytes += size;
@@ -166,9 +166,8 @@ export class LevelRowWriter implements RowWriter {
     if (!LARGE_BUCKETS.includes(this.#bucket)) this.bulk.add(encodeBucket(this.#bucket));
   }
 
-  add(bytes: Uint8Array, start: number, keySize: number, valueSize: number): void {
-    const valueAt = start + keySize;
-    this.addPair(bytes.subarray(start, valueAt), bytes.subarray(valueAt, valueAt + valueSize));
+  addElements(leaf: Page, from: number, to: number): void {
+    for (let i = from; i < to; i++) this.addPair(leaf.key(i), leaf.value(i));
   }
 
   addPair(key: Uint8Array, value: Uint8Array): void {

@@ -5,6 +5,7 @@
 import type { Disk } from '../bytes/disk/disk.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import { withFinalNames } from '../bytes/disk/temporary-name.ts';
+import { WriteBehind } from '../bytes/disk/write-behind.ts';
 import { startSha256 } from '../bytes/hash/sha256.ts';
 import { compareBytes } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
@@ -15,8 +16,9 @@ import type { Meta } from '../format/bolt/meta.ts';
 import { editBolt } from '../format/bolt/tx.ts';
 import {
   boltOutput,
+  type CopiedRows,
   type Edits,
-  type RewriteResult,
+  HARDWARE_HINT,
   type RewriteTarget,
   verifyWrittenEqual,
 } from './rewrite.ts';
@@ -47,16 +49,19 @@ export function boltTarget(
   { hasTrailer = false } = {},
 ): RewriteTarget<BulkResult & { sha256: Uint8Array | undefined }> {
   return (source) => {
-    const output = boltOutput(outputTo(file))(source);
+    const behind = new WriteBehind(file.disk, file.fd);
+    const output = boltOutput(behind)(source);
     return {
       writer: output.writer,
+      abandon: () => behind[Symbol.asyncDispose](),
       async finish(copied, pacer) {
         const written = await output.finish(copied, pacer);
         const sha256 = hasTrailer
           ? await startSha256({ path: file.path, length: written.sizeBytes }).result
           : undefined;
         if (sha256) writeTrailer(file, sha256, written.sizeBytes);
-        await verifyWritten(file, { ...written, ...copied }, pacer);
+        await verifyWritten(file, copied, pacer);
+        await behind.end();
         return { ...written, sha256 };
       },
     };
@@ -92,7 +97,7 @@ export interface Copied {
   sizeBytes: number;
 }
 
-/** Copies the first `sizeBytes` of `source` into the file. */
+/** Copies the first `sizeBytes` of `source` into the file. The caller must still sync it. */
 export async function fillWithCopy(
   { disk, fd }: NewFile,
   source: Source,
@@ -100,7 +105,9 @@ export async function fillWithCopy(
   pacer: Pacer,
 ): Promise<Copied> {
   const copied = { source, sizeBytes };
-  await forEachChunk(copied, pacer, (chunk, offset) => disk.write(fd, chunk, offset));
+  await using behind = new WriteBehind(disk, fd);
+  await forEachChunk(copied, pacer, (chunk, offset) => behind.write(chunk, offset));
+  await behind.end();
   return copied;
 }
 
@@ -142,7 +149,7 @@ export function editFile(
 }
 
 /** Syncs the file and reads it back as a database. Throws unless hash and record count match. */
-export function verifyWritten(file: NewFile, written: RewriteResult, pacer: Pacer): Promise<void> {
+export function verifyWritten(file: NewFile, written: CopiedRows, pacer: Pacer): Promise<void> {
   return whileSyncing(file, (source) => verifyWrittenEqual(source, written, pacer));
 }
 
@@ -196,6 +203,6 @@ export function readBackMismatch(path: string, code: ErrorCode = 'defrag.failed'
   const file = withFinalNames(path);
   return new CorruptError(code, `${file} does not read back as it was written`, {
     where: { file },
-    hint: 'check the disk and the memory of this machine',
+    hint: HARDWARE_HINT,
   });
 }

@@ -9,13 +9,17 @@ import type { Source } from '../bytes/disk/source.ts';
 import { crc32c } from '../bytes/hash/crc32c.ts';
 import { compareRuns } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
+import { CorruptError, throwDamage, ToolError, UnsupportedError } from '../errors.ts';
 import { type BulkOutput, type BulkResult, BulkWriter } from '../format/bolt/bulk.ts';
 import { BoltFile, type Bucket } from '../format/bolt/file.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
+import { checkMetas } from '../format/bolt/meta.ts';
 import type { Page } from '../format/bolt/page.ts';
 import type { BackendView } from './backend/backend.ts';
+import { endOf } from './backend/leaf-source.ts';
 import { BUCKETS } from './schema/buckets.ts';
+
+export const HARDWARE_HINT = 'check the disk and the memory of this machine';
 
 /** Changes to one bucket. */
 export interface BucketEdit {
@@ -53,8 +57,8 @@ export interface RewriteResult extends BulkResult, CopiedRows {}
 /** Receives buckets in name order, and their rows in key order. */
 export interface RowWriter {
   beginBucket(name: Uint8Array, sequence: bigint): void;
-  /** Adds a key that is directly followed by its value: `bytes[start, start + keySize + valueSize)`. */
-  add(bytes: Uint8Array, start: number, keySize: number, valueSize: number): void;
+  /** Adds the elements [from, to) of a checked leaf. */
+  addElements(leaf: Page, from: number, to: number): void;
   /** Adds a key and a value from separate buffers. */
   addPair(key: Uint8Array, value: Uint8Array): void;
   endBucket(): void;
@@ -136,6 +140,11 @@ export function boltOutput(output: BulkOutput): RewriteTarget<BulkResult> {
 
 /** A target that computes the size of a packed bbolt file and writes nothing. */
 export const BOLT_DRY_RUN = boltOutput({ write() {} });
+
+export const NULL_WRITER: RowWriter = { beginBucket() {}, addElements() {}, addPair() {}, endBucket() {} };
+
+/** A target that drops all rows, for a caller that needs only their checks and their hash. */
+export const NO_TARGET: RewriteTarget<object> = () => ({ writer: NULL_WRITER, finish: () => ({}) });
 
 /** Writes the buckets and rows of `bolt` in order, with the edits applied. */
 export async function copyBolt(
@@ -251,16 +260,8 @@ class Copy {
   /** Copies the elements [from, to) of a checked leaf, which are contiguous in memory. */
   #run(leaf: Page, from: number, to: number): void {
     if (from >= to) return;
-    const { bytes } = leaf;
-    let end = 0;
-    for (let i = from; i < to; i++) {
-      const start = leaf.keyStart(i);
-      const keySize = leaf.keySize(i);
-      const valueSize = leaf.valueSize(i);
-      this.#writer.add(bytes, start, keySize, valueSize);
-      end = start + keySize + valueSize;
-    }
-    this.hash = crc32c(bytes, this.hash, leaf.keyStart(from), end);
+    this.#writer.addElements(leaf, from, to);
+    this.hash = crc32c(leaf.bytes, this.hash, leaf.keyStart(from), endOf(leaf, to - 1));
     this.recordCount += to - from;
   }
 
@@ -291,11 +292,13 @@ export class RowHash implements CopiedRows {
 /** Reads a whole database and returns its hash and record count. Throws on any damage. */
 export async function readBack(source: Source, pacer: Pacer): Promise<CopiedRows> {
   const bolt = new BoltFile(source);
+  checkMetas(source, bolt.metas, throwDamage);
   const read = new RowHash();
   for (const bucket of bolt.buckets()) {
     read.bucket(bucket.name);
     const leaves = bolt.leaves(bucket);
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
+      assertPlain(leaf, bucket.label);
       read.leaf(leaf);
       if (pacer.isDue()) await pacer.yieldIfDue(leaf.offset, bolt.sizeBytes);
     }
@@ -305,7 +308,20 @@ export async function readBack(source: Source, pacer: Pacer): Promise<CopiedRows
 
 /** Throws unless the database has the hash and record count that were written. */
 export async function verifyWrittenEqual(source: Source, written: CopiedRows, pacer: Pacer): Promise<void> {
-  assertSameRows(source.name, { read: await readBack(source, pacer), written });
+  const read = await readBack(source, pacer).catch((error: unknown) => {
+    if (!(error instanceof CorruptError || error instanceof UnsupportedError)) throw error;
+    // The input has passed the same checks, so this is not its damage.
+    throw new CorruptError(
+      'defrag.failed',
+      `${source.name} does not read back as it was written: ${error.message}`,
+      {
+        where: { file: source.name },
+        hint: HARDWARE_HINT,
+        cause: error,
+      },
+    );
+  });
+  assertSameRows(source.name, { read, written });
 }
 
 /** Throws unless the hash and record count that were read from `file` are those that were written. */
@@ -317,6 +333,6 @@ export function assertSameRows(
   throw new CorruptError(
     'defrag.failed',
     `${file} reads back as ${read.recordCount} records with hash ${read.hash.toString(16)}, but ${written.recordCount} with ${written.hash.toString(16)} were written`,
-    { where: { file }, hint: 'check the disk and the memory of this machine' },
+    { where: { file }, hint: HARDWARE_HINT },
   );
 }

@@ -48,6 +48,38 @@ export function compareRuns(
   return aEnd - aStart - (bEnd - bStart);
 }
 
+/** Like {@link compareRuns} within one buffer, but four bytes at a time. Only the sign of the result has a meaning. */
+export function compareWithin(
+  view: DataView,
+  aStart: number,
+  aSize: number,
+  bStart: number,
+  bSize: number,
+): number {
+  const shared = Math.min(aSize, bSize);
+  let i = 0;
+  while (i + 4 <= shared && view.getInt32(aStart + i, true) === view.getInt32(bStart + i, true)) i += 4;
+  for (; i < shared; i++) {
+    const difference = view.getUint8(aStart + i) - view.getUint8(bStart + i);
+    if (difference !== 0) return difference;
+  }
+  return aSize - bSize;
+}
+
+/** Returns a `DataView` of a buffer. It keeps the last one, because readers reuse their buffer for many pages. */
+export class ViewCache {
+  #bytes: Uint8Array | undefined;
+  #view: DataView = new DataView(new ArrayBuffer(0));
+
+  of(bytes: Uint8Array): DataView {
+    if (bytes !== this.#bytes) {
+      this.#bytes = bytes;
+      this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    }
+    return this.#view;
+  }
+}
+
 /** Returns the first key after all keys that start with `prefix`, or an empty key if there is none. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   // Copy with the constructor, because `slice` would share the memory of `prefix` if it is a Buffer.

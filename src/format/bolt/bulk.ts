@@ -21,6 +21,7 @@ import {
   PAGE_LEAF,
 } from './layout.ts';
 import { encodeMetaPage } from './meta.ts';
+import type { Page } from './page.ts';
 
 /** Size of one write. A buffer that fits the CPU cache is copied faster than a larger one. */
 const OUTPUT_SIZE = 256 << 10;
@@ -42,10 +43,11 @@ export interface PageFill {
 
 /**
  * Returns whether an element of `size` bytes fits in the page without adding an overflow page. The first `countMin`
- * elements of a page are always accepted.
+ * elements of a page are always accepted. So is a second one after an element that overflows, as in bbolt: alone, that
+ * element can leave almost a whole page unused.
  */
 export function hasRoom(fill: PageFill, size: number, pageSize: number, countMin = 1): boolean {
-  if (fill.count < countMin) return true;
+  if (fill.count < countMin || (fill.count === 1 && fill.size > pageSize)) return true;
   if (fill.count >= COUNT_MAX) return false;
   const room = Math.max(1, Math.ceil(fill.size / pageSize)) * pageSize;
   return fill.size + ELEMENT_SIZE + size <= room;
@@ -79,23 +81,45 @@ class PageBuilder implements PageFill {
     flags: number,
     child: number,
   ): void {
-    const { count } = this;
     this.#assertAscending(bytes, start, keySize);
-    if (count === this.flags.length) this.#growElements();
-    const end = this.dataSize + keySize + valueSize;
-    if (end > this.data.length) {
-      const data = new Uint8Array(Math.max(end, this.data.length * 2));
-      data.set(this.data.subarray(0, this.dataSize));
+    this.#copyData(bytes, start, keySize + valueSize);
+    this.#addElement(keySize, valueSize, flags, child);
+  }
+
+  /**
+   * Adds the elements of a checked leaf from `from` on, until one does not fit. Returns the index of that one, or `to`.
+   * They ascend and lie in one piece, so they need only one comparison and one copy.
+   */
+  addFitting(leaf: Page, from: number, to: number, pageSize: number): number {
+    const start = leaf.keyStart(from);
+    this.#assertAscending(leaf.bytes, start, leaf.keySize(from));
+    const dataStart = this.dataSize;
+    let i = from;
+    for (; i < to && hasRoom(this, leaf.keySize(i) + leaf.valueSize(i), pageSize); i++)
+      this.#addElement(leaf.keySize(i), leaf.valueSize(i), 0, 0);
+    this.#copyData(leaf.bytes, start, this.dataSize - dataStart, dataStart);
+    return i;
+  }
+
+  #copyData(bytes: Uint8Array, start: number, size: number, at = this.dataSize): void {
+    if (at + size > this.data.length) {
+      const data = new Uint8Array(Math.max(at + size, this.data.length * 2));
+      data.set(this.data.subarray(0, at));
       this.data = data;
     }
-    copyRun(bytes, start, this.data, this.dataSize, keySize + valueSize);
+    copyRun(bytes, start, this.data, at, size);
+  }
+
+  #addElement(keySize: number, valueSize: number, flags: number, child: number): void {
+    const { count } = this;
+    if (count === this.flags.length) this.#growElements();
     this.#lastKeyStart = this.dataSize;
     this.#lastKeySize = keySize;
     this.flags[count] = flags;
     this.keySizes[count] = keySize;
     this.valueSizes[count] = valueSize;
     this.children[count] = child;
-    this.dataSize = end;
+    this.dataSize += keySize + valueSize;
     this.size += ELEMENT_SIZE + keySize + valueSize;
     this.count = count + 1;
   }
@@ -242,6 +266,14 @@ export class BulkWriter {
   add(bytes: Uint8Array, start: number, keySize: number, valueSize: number): void {
     if (!hasRoom(this.#leaf, keySize + valueSize, this.#pageSize)) this.#closePage(0, this.#leaf, false);
     this.#leaf.add(bytes, start, keySize, valueSize, 0, 0);
+  }
+
+  /** Adds the elements [from, to) of a checked leaf. */
+  addElements(leaf: Page, from: number, to: number): void {
+    for (let next = from; next < to;) {
+      next = this.#leaf.addFitting(leaf, next, to, this.#pageSize);
+      if (next < to) this.#closePage(0, this.#leaf, false);
+    }
   }
 
   /** Adds a key and a value from separate buffers. */

@@ -3,7 +3,7 @@
  * keys and values without gaps, makes a parent's key equal to its child's first key, and allocates only the pages it
  * needs. Any deviation is therefore damage.
  */
-import { compareRuns, showBytes } from '../../bytes/memory/order.ts';
+import { compareRuns, compareWithin, showBytes, ViewCache } from '../../bytes/memory/order.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -82,6 +82,7 @@ export class PageChecker {
   readonly #report: FindingSink | undefined;
   readonly #file: string;
   readonly #claims: ReachablePages | undefined;
+  readonly #views = new ViewCache();
   /** Name of the current bucket, for messages. */
   bucket = '';
   /** Fields that are added to the findings reported while this one is set. */
@@ -269,18 +270,19 @@ export class PageChecker {
   /** Checks the key order. The page's elements must be readable. */
   protected checkOrder(page: Page, range: KeyBounds): void {
     const { bytes, count, isBranch } = page;
+    const view = this.#views.of(bytes);
     let previousStart = 0;
-    let previousEnd = 0;
+    let previousSize = 0;
     for (let i = page.isSparse ? count : 0; i < count; i++) {
       const start = isBranch ? page.branchKeyStart(i) : page.keyStart(i);
-      const end = start + (isBranch ? page.branchKeySize(i) : page.keySize(i));
-      if (i > 0 && compareRuns(bytes, previousStart, previousEnd, bytes, start, end) >= 0) {
-        const shown = showBytes(bytes.subarray(start, end));
+      const size = isBranch ? page.branchKeySize(i) : page.keySize(i);
+      if (i > 0 && compareWithin(view, previousStart, previousSize, start, size) >= 0) {
+        const shown = showBytes(bytes.subarray(start, start + size));
         const message = `key ${i} of page ${page.id}, ${shown}, is not above the one before it`;
         this.found('bolt.page.order', page, message, start - page.start);
       }
       previousStart = start;
-      previousEnd = end;
+      previousSize = size;
     }
     const isEnclosed = count === 0 || (!isBranch && range instanceof ChildBounds && range.encloses(page));
     if (!isEnclosed) this.#checkRange(page, range);

@@ -125,6 +125,7 @@ function readRevisions(
   ) => void,
 ): void {
   const { bytes, count } = leaf;
+  keys.beginLeaf(leaf);
   for (let i = 0; i < count; i++) {
     const start = leaf.keyStart(i);
     const keySize = leaf.keySize(i);
@@ -136,7 +137,7 @@ function readRevisions(
     const valueStart = start + keySize;
     const wrongValue = record.decodeValue(bytes, valueStart, valueStart + leaf.valueSize(i));
     if (wrongValue) found('mvcc.value', leaf, wrongValue, valueStart - leaf.start);
-    else keys.add(bytes, record);
+    else keys.add(i, bytes, record);
   }
 }
 

@@ -207,7 +207,7 @@ function findUntil(
   return resolveInMember(
     until,
     { rows, revision: findNewestRevision(rows, revision), compactRevision, pacer },
-    base?.wal,
+    { wal: base?.wal, path: 'DATA-DIR' },
   );
 }
 

@@ -119,6 +119,7 @@ class HashPass {
     const { bytes, count } = leaf;
     const { revision, compactRevision } = this.#options;
     const record = this.#record;
+    if (compactRevision >= 0) this.#keys.prepare(leaf);
     let laterStart = 0;
     let laterEnd = 0;
     for (let i = 0; i < count; i++) {
@@ -129,7 +130,7 @@ class HashPass {
       this.#check(leaf, start + keySize, record.decodeValue(bytes, start + keySize, end));
       this.newestRevision = record.main;
       if (record.main > revision) continue;
-      if (compactRevision >= 0) this.#track(bytes);
+      if (compactRevision >= 0) this.#track(i, bytes);
       if (record.main > compactRevision) {
         if (laterEnd === 0) laterStart = start;
         laterEnd = end;
@@ -147,14 +148,14 @@ class HashPass {
   }
 
   /** Updates which record a compaction would keep for the current key. */
-  #track(bytes: Uint8Array): void {
+  #track(index: number, bytes: Uint8Array): void {
     const { main, isTombstone, keyStart, keyEnd } = this.#record;
     if (main !== this.#main) {
       this.#main = main;
       this.#mainCount++;
       this.#putAgain = [];
     }
-    this.#keys.find(bytes, keyStart, keyEnd);
+    this.#keys.findPrepared(index, bytes, keyStart, keyEnd);
     const { words, at } = this.#keys;
     this.#leaveOut(words, at);
     if (isTombstone) {

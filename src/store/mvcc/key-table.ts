@@ -7,6 +7,8 @@
  * based on a record must therefore be able to read the actual key again (see `check/history.ts`).
  */
 import { randomBytes } from 'node:crypto';
+import { ViewCache } from '../../bytes/memory/order.ts';
+import type { RowLeaf } from '../backend/leaf-source.ts';
 
 const FIRST_SLOTS = 1 << 12;
 const CHUNK_SHIFT = 14;
@@ -14,6 +16,17 @@ const CHUNK_RECORDS = 1 << CHUNK_SHIFT;
 const HASH_WORDS = 2;
 const LANE_1 = 0x9e3779b1;
 const LANE_2 = 0x85ebca77;
+
+/** Most keys of a leaf that are prepared. The batch has one more place, for any other key. */
+const BATCH_KEYS = 64;
+/** The words of a key in the batch. `LOADED` receives the loads, which the compiler would otherwise drop. */
+const START = 0;
+const END = 1;
+const HASH_1 = 2;
+const HASH_2 = 3;
+const LOADED = 4;
+const BATCH_WORDS = 5;
+const UNPREPARED = BATCH_KEYS * BATCH_WORDS;
 
 interface Chunk {
   words: Uint32Array;
@@ -42,6 +55,8 @@ export class KeyTable {
   #slots = new Int32Array(FIRST_SLOTS);
   readonly #seed1: number;
   readonly #seed2: number;
+  readonly #batch = new Int32Array(UNPREPARED + BATCH_WORDS);
+  readonly #views = new ViewCache();
 
   /** `recordWords` is the size of a record, including the two hash words. It must be even. */
   constructor(recordWords: number) {
@@ -56,23 +71,75 @@ export class KeyTable {
    * `canCreate` is set. Returns whether there is a record.
    */
   find(bytes: Uint8Array, start: number, end: number, canCreate = true): boolean {
+    this.#hash(bytes, start, end, UNPREPARED);
+    return this.#findHashed(UNPREPARED, canCreate);
+  }
+
+  /**
+   * Hashes the user keys in a leaf of bucket `key`, and loads their slots and records. In short loops without branches,
+   * the processor waits for all of their cache misses at once.
+   */
+  prepare(leaf: RowLeaf): void {
+    const { bytes } = leaf;
+    const [batch, slots] = [this.#batch, this.#slots];
+    const mask = slots.length - 1;
+    const end = Math.min(leaf.count, BATCH_KEYS) * BATCH_WORDS;
+    for (let i = 0, at = 0; at < end; i++, at += BATCH_WORDS) {
+      // The key is the first field of a record, and its size usually takes one byte. `findPrepared` checks this guess.
+      const start = leaf.keyStart(i) + leaf.keySize(i) + 2;
+      const size = leaf.valueSize(i) > 2 ? Math.min(bytes[start - 1]!, leaf.valueSize(i) - 2) : 0;
+      this.#hash(bytes, start, start + size, at);
+    }
+    for (let at = 0; at < end; at += BATCH_WORDS) batch[at + LOADED] = slots[batch[at + HASH_1]! & mask]!;
+    for (let at = 0; at < end; at += BATCH_WORDS) {
+      const hash = batch[at + HASH_1]!;
+      let slot = hash & mask;
+      while (slots[slot] !== 0 && ((slots[slot]! ^ hash) & ~mask) !== 0) slot = (slot + 1) & mask;
+      batch[at + LOADED] = Math.max(0, (slots[slot]! & mask) - 1);
+    }
+    for (let at = 0; at < end && this.size > 0; at += BATCH_WORDS) {
+      const id = batch[at + LOADED]!;
+      batch[at + LOADED] =
+        this.#chunks[id >>> CHUNK_SHIFT]!.words[(id & (CHUNK_RECORDS - 1)) * this.#stride]!;
+    }
+  }
+
+  /** Like {@link find}, for the key of row `index` in the leaf that was last passed to {@link prepare}. */
+  findPrepared(index: number, bytes: Uint8Array, start: number, end: number): void {
+    const at = index * BATCH_WORDS;
+    const isPrepared =
+      index < BATCH_KEYS && this.#batch[at + START] === start && this.#batch[at + END] === end;
+    if (isPrepared) this.#findHashed(at, true);
+    else this.find(bytes, start, end);
+  }
+
+  /** Stores the range and the hashes of a key at `#batch[at]`. */
+  #hash(bytes: Uint8Array, start: number, end: number, at: number): void {
+    const view = this.#views.of(bytes);
     let hash1 = this.#seed1;
     let hash2 = this.#seed2;
     let i = start;
     for (; i + 4 <= end; i += 4) {
-      const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+      const word = view.getInt32(i, true);
       hash1 = Math.imul(hash1 ^ word, LANE_1);
       hash1 ^= hash1 >>> 15;
-      hash2 = Math.imul(hash2 + word, LANE_2);
+      hash2 = Math.imul((hash2 + word) | 0, LANE_2);
       hash2 ^= hash2 >>> 13;
     }
     for (; i < end; i++) {
       hash1 = Math.imul(hash1 ^ bytes[i]!, LANE_1);
-      hash2 = Math.imul(hash2 + bytes[i]!, LANE_2);
+      hash2 = Math.imul((hash2 + bytes[i]!) | 0, LANE_2);
     }
-    hash1 = mix(hash1 ^ (end - start));
-    hash2 = mix((hash2 + (end - start)) | 0);
+    const batch = this.#batch;
+    batch[at + START] = start;
+    batch[at + END] = end;
+    batch[at + HASH_1] = mix(hash1 ^ (end - start));
+    batch[at + HASH_2] = mix((hash2 + (end - start)) | 0);
+  }
 
+  #findHashed(at: number, canCreate: boolean): boolean {
+    const hash1 = this.#batch[at + HASH_1]!;
+    const hash2 = this.#batch[at + HASH_2]!;
     const slots = this.#slots;
     const mask = slots.length - 1;
     let slot = hash1 & mask;

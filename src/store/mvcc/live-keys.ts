@@ -1,6 +1,7 @@
 /**
  * Counts the user keys whose newest record is not a tombstone, from records in revision order. Uses 16 bytes per key.
  */
+import type { RowLeaf } from '../backend/leaf-source.ts';
 import { KeyTable, RECORD_START } from './key-table.ts';
 import type { RecordView } from './record.ts';
 
@@ -12,9 +13,15 @@ export class LiveKeys {
   count = 0;
   readonly #keys = new KeyTable(RECORD_WORDS);
 
-  add(bytes: Uint8Array, record: RecordView): void {
+  /** Must precede the `add` of the leaf's records. */
+  beginLeaf(leaf: RowLeaf): void {
+    this.#keys.prepare(leaf);
+  }
+
+  /** Adds the record in row `index` of the leaf. */
+  add(index: number, bytes: Uint8Array, record: RecordView): void {
     const keys = this.#keys;
-    keys.find(bytes, record.keyStart, record.keyEnd);
+    keys.findPrepared(index, bytes, record.keyStart, record.keyEnd);
     const alive = record.isTombstone ? 0 : 1;
     this.count += alive - keys.words[keys.at + ALIVE]!;
     keys.words[keys.at + ALIVE] = alive;

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareBytes, compareRuns, latin1, prefixEnd, showBytes } from '../../../src/bytes/memory/order.ts';
+import {
+  compareBytes,
+  compareRuns,
+  compareWithin,
+  latin1,
+  prefixEnd,
+  showBytes,
+} from '../../../src/bytes/memory/order.ts';
 import * as fc from '../../support/fast-check.ts';
 
 const short = fc.uint8Array({ maxLength: 4, max: 3 });
@@ -59,4 +66,19 @@ test('latin1 preserves every byte of any buffer or range', () => {
   }
   assert.equal(latin1(Uint8Array.of(1, 255)), '\x01\xff');
   assert.equal(latin1(new Uint8Array()), '');
+});
+
+test('compares two ranges of one buffer word by word, in byte order', () => {
+  fc.assert(
+    fc.property(
+      fc.uint8Array({ maxLength: 11 }),
+      fc.uint8Array({ maxLength: 6 }),
+      fc.uint8Array({ maxLength: 6 }),
+      (start, x, y) => {
+        const [a, b] = [Buffer.concat([start, x]), Buffer.concat([start, y])];
+        const view = new DataView(Uint8Array.from([...a, ...b]).buffer);
+        assert.equal(Math.sign(compareWithin(view, 0, a.length, a.length, b.length)), Buffer.compare(a, b));
+      },
+    ),
+  );
 });

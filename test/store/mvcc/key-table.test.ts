@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { KeyTable, RECORD_START } from '../../../src/store/mvcc/key-table.ts';
 import { Random } from '../../support/mutate.ts';
 
@@ -66,4 +67,26 @@ test('seeds each table differently, so that a crafted file cannot force collisio
     return table.words[table.at];
   });
   assert.ok(new Set(hashes).size > 1);
+});
+
+test('finds the same record for a key whether or not it was prepared', () => {
+  // The size of a long key takes two bytes, and a leaf can have more keys than a batch.
+  const keys = Array.from({ length: 100 }, (_, i) => Buffer.from(String(i).padEnd(3 * i + 1, 'k')));
+  const values = keys.map((key) => keyValue.encode({ key }));
+  const bytes = Buffer.concat(values);
+  const endOf = (index: number): number =>
+    values.slice(0, index + 1).reduce((sum, { length }) => sum + length, 0);
+  const table = new KeyTable(WORDS);
+  for (const key of keys) table.find(key, 0, key.length);
+  table.prepare({
+    bytes,
+    count: 100,
+    keyStart: (i) => endOf(i - 1),
+    keySize: () => 0,
+    valueSize: (i) => values[i]!.length,
+  });
+  for (const [i, key] of keys.entries()) {
+    table.findPrepared(i, bytes, endOf(i) - key.length, endOf(i));
+    assert.deepEqual([table.isNew, table.at], [false, i * WORDS]);
+  }
 });

@@ -11,7 +11,14 @@ function countLive(records: readonly Pair[]): number {
   for (const [key, value] of records) {
     assert.equal(record.decodeRevision(key, 0, key.length), undefined);
     assert.equal(record.decodeValue(value, 0, value.length), undefined);
-    keys.add(value, record);
+    keys.beginLeaf({
+      bytes: value,
+      count: 1,
+      keyStart: () => 0,
+      keySize: () => 0,
+      valueSize: () => value.length,
+    });
+    keys.add(0, value, record);
   }
   return keys.count;
 }

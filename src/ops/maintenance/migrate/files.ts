@@ -16,7 +16,7 @@ import { committedRecords } from '../../../member/start.ts';
 import type { Fix } from '../../../member/upgrade-fix.ts';
 import { assertUnchanged, openDatabase } from '../../../store/database.ts';
 import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../../store/new-file.ts';
-import { BOLT_DRY_RUN, boltSource, type Edits, rewrite } from '../../../store/rewrite.ts';
+import { boltSource, NO_TARGET, type Edits, rewrite } from '../../../store/rewrite.ts';
 import { type MinorVersion, traitsOf } from '../../../store/versions.ts';
 import { replacementOptions } from '../rewrite/replacement.ts';
 
@@ -34,7 +34,7 @@ export async function stageDatabase(
   try {
     staged = stageFile(disk, path, replacementOptions(disk, path));
     // A dry run checks the old file and computes the hash that the edited copy must have.
-    const expected = await rewrite(boltSource(database.bolt), edits, BOLT_DRY_RUN, pacer);
+    const expected = await rewrite(boltSource(database.bolt), edits, NO_TARGET, pacer);
     const { file } = staged;
     await fillWithCopy(file, database.source, database.bolt.sizeBytes, pacer);
     await editFile(file, edits, { pacer });
