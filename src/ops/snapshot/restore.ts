@@ -41,6 +41,7 @@ import {
   takesMembers,
 } from './restore/cluster.ts';
 import {
+  chooseLayout,
   copyFile,
   type DatabaseJob,
   type DatabaseResult,
@@ -79,7 +80,7 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pic
   /** Turns authentication off in the result. Users and roles are kept. */
   disablesAuth?: boolean;
   isHashCheckSkipped?: boolean;
-  layout?: PageLayout;
+  layout?: PageLayout | undefined;
   /** The service of this host, for the next steps. */
   service?: HostService | undefined;
   /** Owner of the created files. */
@@ -264,7 +265,7 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
   const { database, cluster, facts, original } = start;
-  const { layout = 'packed', targetVersion = facts.version, oldDataDirs } = options;
+  const { layout = chooseLayout(database, facts), targetVersion = facts.version, oldDataDirs } = options;
   const requested = requestedBump(options);
   const isKubernetes =
     requested === undefined &&

@@ -60,7 +60,7 @@ const FLAGS = {
     isVerbatim: true,
     text: 'Raise the revision above that of this old data directory; may be repeated',
   },
-  'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged instead of packing them' },
+  'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged, even if many of them are free' },
   quick: SHARED_FLAGS.quick,
   owner: {
     kind: 'text',
@@ -147,7 +147,8 @@ function readOptions(call: RestoreCall): RestoreOptions {
       `${flagText('quick')} goes with ${flagText('preserve-layout')}: packing pages means reading them`,
     );
   }
-  const layout = flags.quick ? 'quick' : flags['preserve-layout'] ? 'preserved' : 'packed';
+  const until = readUntil(flags);
+  const layout = flags.quick ? 'quick' : flags['preserve-layout'] ? 'preserved' : undefined;
   return {
     target: readTarget({ flags, style }),
     initialCluster: flags['initial-cluster'],
@@ -156,7 +157,7 @@ function readOptions(call: RestoreCall): RestoreOptions {
     targetVersion: parseTargetVersion(flags['target-version']),
     sourceWalDir: flags['source-wal-dir'],
     isClusterIdIgnored: flags['ignore-cluster-id'],
-    until: readUntil(flags),
+    until,
     keepsTail: flags['keep-tail'],
     acceptsLoss: flags['accept-loss'],
     isHashCheckSkipped: flags['skip-hash-check'],
@@ -164,7 +165,7 @@ function readOptions(call: RestoreCall): RestoreOptions {
     bump: readBump(call),
     oldDataDirs: flags['old-data-dir'],
     isCompatible: Boolean(style.compat),
-    commandLine: repeatCommand('restore', call, []),
+    commandLine: repeatCommand('restore', call, [], until),
     owner: flags.owner === undefined ? undefined : parseOwner(flags.owner),
     initialMemoryMapSizeBytes: flags['initial-memory-map-size'],
     isDryRun: flags['dry-run'],

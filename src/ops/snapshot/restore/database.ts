@@ -8,15 +8,17 @@ import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
 import { CorruptError } from '../../../errors.ts';
-import { type BulkResult } from '../../../format/bolt/bulk.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
+import { listNodeIds } from '../../../format/bolt/node-ids.ts';
+import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { Database } from '../../../store/database.ts';
 import {
   boltTarget,
   createFile,
   editFile,
   fillWithCopy,
+  type NewFile,
   verifyWritten,
   verifyWrittenCopy,
   verifyWrittenEdits,
@@ -24,10 +26,11 @@ import {
 import {
   BOLT_DRY_RUN,
   boltSource,
+  type CopiedRows,
   type Edits,
+  NO_TARGET,
   type PageObserver,
   rewrite,
-  type RewriteResult,
   type RewriteTarget,
 } from '../../../store/rewrite.ts';
 import { LeaseIdSet } from '../../../store/schema/lease-ids.ts';
@@ -35,6 +38,10 @@ import type { SnapshotFacts } from './source.ts';
 
 /** Page layout of the result. `preserved` keeps the pages in place; `quick` does the same without checking them. */
 export type PageLayout = 'packed' | 'preserved' | 'quick';
+
+const COPIED_BYTES_MIN = 32_000_000;
+const COPIED_FREE_SHARE_MAX = 0.2;
+const SAMPLE_COUNT = 500;
 
 export interface DatabaseJob {
   database: Database;
@@ -49,6 +56,34 @@ export interface DatabaseResult {
   /** CRC-32C and row count of all buckets. Undefined for the `quick` layout. */
   hash: number | undefined;
   recordCount: number | undefined;
+}
+
+/**
+ * Returns `preserved` where a copy is faster and packing would gain little. A small file is packed in no time. A stored
+ * freelist can be wrong, and packing drops it. After NOSPACE, every page counts.
+ */
+export function chooseLayout({ source }: Database, { state }: SnapshotFacts): PageLayout {
+  const isFull = state.alarms.some(({ alarm }) => alarm === ALARM_TYPE.nospace);
+  if (source.size < COPIED_BYTES_MIN || isFull) return 'packed';
+  try {
+    const bolt = new BoltFile(source);
+    if (bolt.live.freelist !== undefined) return 'packed';
+    const freeShare = 1 - estimateUsedPages(bolt) / bolt.live.highWaterMark;
+    return freeShare < COPIED_FREE_SHARE_MAX ? 'preserved' : 'packed';
+  } catch (error) {
+    // The checks of the restore report the damage.
+    if (error instanceof CorruptError) return 'packed';
+    throw error;
+  }
+}
+
+/** etcd stores no freelist, and an exact count would read every leaf. So a sample shows how many pages a node has. */
+function estimateUsedPages(bolt: BoltFile): number {
+  const ids = listNodeIds(bolt);
+  const step = Math.ceil(ids.length / SAMPLE_COUNT);
+  const sample = ids.filter((_, at) => at % step === 0);
+  const pageCount = sample.reduce((sum, id) => sum + bolt.pages.read(id).overflow + 1, 0);
+  return (pageCount / sample.length) * ids.length;
 }
 
 /** Runs the checks of a restore without writing, and throws the same errors. */
@@ -70,18 +105,31 @@ async function writePacked(disk: Disk, path: string, job: DatabaseJob): Promise<
 
 async function writePreserved(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
   const { database, edits, facts, layout, pacer } = job;
-  // A dry run computes the hash that the edited copy must have.
-  const expected = layout === 'quick' ? undefined : await rewriteChecked(job, BOLT_DRY_RUN);
   const size = copiedSize(database);
   return createFile(disk, path, async (file) => {
-    const copied = await fillWithCopy(file, database.source, size, pacer);
-    if (!expected) await verifyWrittenCopy(file, copied, pacer);
+    let expected: CopiedRows | undefined;
+    if (layout === 'quick')
+      await verifyWrittenCopy(file, await fillWithCopy(file, database.source, size, pacer), pacer);
+    else expected = await copyWhileChecking(file, size, job);
     const meta = await editFile(file, edits, { pacer, present: facts.rows });
     if (expected) await verifyWritten(file, expected, pacer);
     else verifyWrittenEdits(file, edits);
     const sizeBytes = meta.highWaterMark * meta.pageSize;
     return { sizeBytes, hash: expected?.hash, recordCount: expected?.recordCount };
   });
+}
+
+/** Runs the checks while the copy waits for the disk. Returns the hash that the copy must have after the edits. */
+async function copyWhileChecking(file: NewFile, sizeBytes: number, job: DatabaseJob): Promise<CopiedRows> {
+  const copy = async (): Promise<void> => {
+    await fillWithCopy(file, job.database.source, sizeBytes, job.pacer.withoutProgress());
+    await file.disk.startDataSync(file.fd);
+  };
+  // The file must stay open until both have ended.
+  const [copied, checked] = await Promise.allSettled([copy(), rewriteChecked(job, NO_TARGET)]);
+  if (checked.status === 'rejected') throw checked.reason;
+  if (copied.status === 'rejected') throw copied.reason;
+  return checked.value;
 }
 
 /** Copies a file byte for byte, syncs it and verifies it. */
@@ -94,10 +142,10 @@ export async function copyFile(disk: Disk, from: string, to: string, pacer: Pace
 }
 
 /** Rewrites the input and checks every record and lease. */
-function rewriteChecked(
+function rewriteChecked<Written>(
   { database, edits, layout, pacer }: DatabaseJob,
-  target: RewriteTarget<BulkResult>,
-): Promise<RewriteResult> {
+  target: RewriteTarget<Written>,
+): Promise<Written & CopiedRows> {
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
   const unwalked = { ...database, bolt: new BoltFile(database.source) };
   return rewriteCheckingHistory(unwalked, target, async (bolt, history, output) => {
