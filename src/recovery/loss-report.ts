@@ -189,7 +189,7 @@ function* uncertainKeys(
   );
   const isContradicted = (id: number): boolean =>
     contradicted.size > 0 &&
-    newest[id]!.origin.by !== 'WAL' &&
+    newest.get(id)!.origin.by !== 'WAL' &&
     (contradicted.has(latin1(keys.keyOf(id))) || missing.some((key) => damageBetween(key, keys.keyOf(id))));
   for (const record of records.filter(({ doubt }) => DAMAGE_UNCERTAINTIES.includes(doubt)))
     yield { key: keyValue.decode(readRecord(record)).key, doubt: record.doubt!, revision: record.main };
@@ -197,7 +197,7 @@ function* uncertainKeys(
   const lastLost = isOpenEnded ? revision : Math.max(lastHole, contradictedRevision);
   for (let id = 0; id < keys.idCount; id++) {
     if (!keys.seek(id) || keys.main > revision) continue;
-    const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest[id]!;
+    const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest.get(id)!;
     if (doubt && !DAMAGE_UNCERTAINTIES.includes(doubt) && size !== 0)
       yield { key: keys.keyOf(id), doubt, revision: main };
     else if (!doubt && isContradicted(id)) yield { key: keys.keyOf(id), doubt: 'conflict', revision: main };

@@ -252,7 +252,7 @@ function startOfGap(
   if (salvaged?.isOpenEnded) {
     if (salvaged.isPastWal) return undefined;
     // Entries that lead to the end of the database can be applied again, because the last write of a key wins.
-    const newest = salvaged.records.at(-1)?.origin.path;
+    const newest = salvaged.records.last?.origin.path;
     const { member, live } = databases.find(({ name }) => name === newest) ?? databases[0]!;
     const own = member?.wal?.wal;
     // A stale root page can be from before the restore, whose entries had other numbers.

@@ -14,7 +14,6 @@ import { assertUndamaged } from '../../state/base.ts';
 import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
 import { hasStaleRoot } from '../../state/stale-root.ts';
 import { readFileParts } from '../../store/file-parts.ts';
-import { KeyArena } from '../../store/mvcc/key-arena.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { RecordOrigin } from '../pages/found-record.ts';
 import { findMisplacedMeta, scanRoots } from '../pages/page-scan.ts';
@@ -234,7 +233,7 @@ export class InputDatabase {
 
   newOrigin(by: RecordOrigin['by']): RecordOrigin {
     const { name: path, file: source, sectors, digest } = this;
-    return { path, by, source, sectors, digest, heads: new KeyArena() };
+    return { path, by, source, sectors, digest };
   }
 
   /** Returns an empty set of pages, with one byte per page. */

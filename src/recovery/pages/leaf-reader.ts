@@ -2,7 +2,8 @@
 import { ELEMENT_SIZE, HEADER_SIZE } from '../../format/bolt/layout.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
-import { valueFieldSize, withoutValue } from '../../store/mvcc/key-value.ts';
+
+import { SUB_MAX } from '../../store/mvcc/key-index.ts';
 import { RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
 import { comparePositions, type FoundRecord, newRecord, type RecordOrigin } from './found-record.ts';
 
@@ -82,24 +83,7 @@ export class LeafReader {
     const record = newRecord(view, this.#origin, { offset, size });
     if (hasBadEnd || (digest !== 'good' && hasZeroSector(bytes, valueStart, record)))
       record.doubt = 'zero-sector';
-    this.#keepHead(record, bytes, valueStart);
     return record;
-  }
-
-  /** Stores the record that was just decoded from `bytes[start]`, without its user value. */
-  #keepHead(record: FoundRecord, bytes: Uint8Array, start: number): void {
-    const { heads } = this.#origin;
-    if (!heads) return;
-    const { valueStart, valueEnd, hasLease } = this.#view;
-    // The value is the last field, unless a lease follows it.
-    if (hasLease || valueStart === valueEnd) {
-      const head = withoutValue(bytes.subarray(start, start + record.size));
-      record.headSize = head.length;
-      record.headAddress = heads.add(head, 0, head.length);
-    } else {
-      record.headSize = valueStart - valueFieldSize(valueEnd - valueStart) - start;
-      record.headAddress = heads.add(bytes, start, start + record.headSize);
-    }
   }
 }
 
@@ -107,7 +91,7 @@ export class LeafReader {
 function isPlausible(view: RecordView): boolean {
   const { main, createRevision, modRevision, version } = view;
   if (view.isEmpty) return !view.isTombstone && view.sub === 0;
-  if (view.keyEnd === view.keyStart) return false;
+  if (view.keyEnd === view.keyStart || view.sub > SUB_MAX) return false;
   if (view.isTombstone)
     return (
       createRevision + modRevision + version === 0 && view.valueEnd === view.valueStart && !view.hasLease

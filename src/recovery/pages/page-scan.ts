@@ -14,6 +14,7 @@ import { REVISION_SIZE, TOMBSTONE_SIZE } from '../../store/mvcc/record.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import type { FoundRecord, RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
+import { RecordList } from './record-list.ts';
 import type { TreeLeaves } from './tree-leaves.ts';
 import { readStateTree, type StateTree } from './tree.ts';
 
@@ -66,7 +67,7 @@ export async function scanRecords(
   { settledRevision, isObsolete }: ScanFilter,
 ): Promise<Pick<TreeLeaves, 'records' | 'continuations'>> {
   const reader = new LeafReader(origin);
-  const found: FoundRecord[] = [];
+  const found = new RecordList();
   const continuations: TreeLeaves['continuations'] = [];
   await eachPageOutsideValues(file, skipped, (page) => {
     const count = countElements(page);

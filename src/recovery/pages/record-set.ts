@@ -3,12 +3,13 @@
  * so any intact copy of a revision is as good as the original.
  */
 import type { Source } from '../../bytes/disk/source.ts';
-import { compareBytes, partitionPoint } from '../../bytes/memory/order.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { RefusedError } from '../../errors.ts';
 import { includesRevision, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
-import { comparePositions, type FoundRecord, readRecord } from './found-record.ts';
+import { type FoundRecord, type Position, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
+import { RecordList } from './record-list.ts';
 import type { TreeLeaves } from './tree-leaves.ts';
 import type { StateTree } from './tree.ts';
 
@@ -33,7 +34,7 @@ const RANK = { checksummed: 0, tree: 1, scan: 2, alteredTree: 3, alteredScan: 4,
 
 export class RecordSet {
   /** The best copy of each record, in revision order. */
-  records: FoundRecord[] = [];
+  records = new RecordList();
   readonly coverages: RecordCoverage[] = [];
   /** The positions at which a branch or a leaf shows that a transaction continues in a damaged page. */
   continuations: TreeLeaves['continuations'] = [];
@@ -77,31 +78,28 @@ export class RecordSet {
   }
 
   /** Adds the records of a source that is known to be complete within some ranges. */
-  addCovered(records: FoundRecord[], coverage: RecordCoverage): void {
+  addCovered(records: RecordList, coverage: RecordCoverage): void {
     const bit = 1 << this.coverages.length;
     this.coverages.push(coverage);
-    for (const record of records) record.holders = bit;
+    for (let at = 0; at < records.length; at++) {
+      const record = records.get(at)!;
+      record.holders = bit;
+      records.set(at, record);
+    }
     this.add(records);
   }
 
   /** Adds records in any order. Throws `agreement.cluster` if most of them contradict those of another file. */
-  add(records: readonly FoundRecord[]): void {
-    if (records.length === 0) return;
-    const all = this.records.concat(records).sort((a, b) => comparePositions(a, b) || rankOf(a) - rankOf(b));
-    let count = 0;
-    for (const record of all) {
-      const best = all[count - 1];
-      if (best && comparePositions(best, record) === 0) this.#merge(best, record);
-      else all[count++] = record;
-    }
-    all.length = count;
-    this.records = all;
+  add(records: RecordList): void {
+    this.records = this.records.mergedWith(records, (copies) => {
+      const [best, ...others] = copies.sort((a, b) => rankOf(a) - rankOf(b));
+      for (const other of others) this.#merge(best!, other);
+      return best!;
+    });
   }
 
-  find(main: number, sub: number): FoundRecord | undefined {
-    const position = { main, sub };
-    const record = this.records[partitionPoint(this.records, (one) => comparePositions(one, position) < 0)];
-    return record && comparePositions(record, position) === 0 ? record : undefined;
+  has(position: Position): boolean {
+    return this.records.indexOf(position) !== -1;
   }
 
   /** Returns whether a compaction has deleted the record: a source lacks it, although that source is intact there. */
@@ -136,7 +134,7 @@ export class RecordSet {
     );
     return {
       settledRevision: Math.min(covered, firstOpen?.main ?? Infinity),
-      isObsolete: ({ main, sub }) => main < covered && !this.find(main, sub),
+      isObsolete: ({ main, sub }) => main < covered && !this.has({ main, sub }),
     };
   }
 

@@ -8,12 +8,13 @@ import type { Page } from '../../format/bolt/page.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { appendRange, type RevisionRange } from '../../state/ranges.ts';
-import { type FoundRecord, readHead, type RecordOrigin } from './found-record.ts';
+import { type FoundRecord, readRecord, type RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
+import { RecordList } from './record-list.ts';
 import type { StateTree } from './tree.ts';
 
 export interface TreeLeaves {
-  records: FoundRecord[];
+  records: RecordList;
   /** The revisions that damaged pages may have held. */
   holes: RevisionRange[];
   /** The first record of each damaged page that begins within a transaction, according to its branch. */
@@ -46,7 +47,7 @@ function isCompacted(
   if (record.main >= finishedRevision) return false;
   if (record.isTombstone) return true;
   if (!brokenHistory || brokenHistory.page === page) return false;
-  return latin1(keyValue.decode(readHead(record)).key) === brokenHistory.key;
+  return latin1(keyValue.decode(readRecord(record)).key) === brokenHistory.key;
 }
 
 /** Reads the intact leaves, and marks their pages in `usedPages`. The others are left to the page scan. */
@@ -59,7 +60,7 @@ export async function readLeaves(
   const bolt = new BoltFile(tree.source, { report: () => {} });
   const { pageSize } = bolt.live;
   const bucket = bolt.bucket('key');
-  const records: FoundRecord[] = [];
+  const records = new RecordList();
   const holes: RevisionRange[] = [];
   const continuations: TreeLeaves['continuations'] = [];
   if (!bucket || tree.isStale)
@@ -75,16 +76,18 @@ export async function readLeaves(
   let holeStart: number | undefined;
   let hasSkippedPage = false;
   let hasStalePage = false;
+  const markEnd = (isRevisionEnd: boolean): void =>
+    records.set(records.length - 1, { ...records.last!, isRevisionEnd });
   /** Adds a damaged page to the current hole. `key` is its first revision key according to its branch. */
   const addToHole = (key: Uint8Array | undefined, isLost: boolean): void => {
     hasSkippedPage = true;
     const isKeyKnown = key !== undefined && !lostKey.decodeRevision(key, 0, key.length);
     if (isKeyKnown && lostKey.sub > 0) continuations.push({ main: lostKey.main, sub: lostKey.sub });
     if (holeStart !== undefined) return;
-    const last = records.at(-1);
+    const last = records.last;
     const isRevisionEnd = isKeyKnown && lostKey.main > (last?.main ?? 0);
     // If the page is readable, its branch may be the damaged one, and the page scan may find all of its records.
-    if (last && (isRevisionEnd || isLost)) last.isRevisionEnd = isRevisionEnd;
+    if (last && (isRevisionEnd || isLost)) markEnd(isRevisionEnd);
     holeStart = last ? last.main + Number(isRevisionEnd) : 1;
   };
   let damagedPage: number | undefined;
@@ -102,7 +105,7 @@ export async function readLeaves(
   const reader = new LeafReader(origin);
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     const read = reader.read(leaf, leaf.count);
-    const previous = records.at(-1)?.main ?? 0;
+    const previous = records.last?.main ?? 0;
     const isStale = read.records.some((record) => isCompacted(record, leaf.id, tree));
     const isIntact = read.isIntact && !isStale && damagedPage !== leaf.id;
     // A stale leaf can claim pages that have since become leaves of their own.
@@ -121,8 +124,8 @@ export async function readLeaves(
     if (pacer.isDue()) await pacer.yieldIfDue(leaf.offset, tree.source.size);
   }
   if (holeStart !== undefined || tree.isOpenEnded)
-    appendRange(holes, holeStart ?? (records.at(-1)?.main ?? 0) + 1, Infinity);
-  else if (records.length > 0) records.at(-1)!.isRevisionEnd = true;
+    appendRange(holes, holeStart ?? (records.last?.main ?? 0) + 1, Infinity);
+  else if (records.length > 0) markEnd(true);
   hasStalePage ||= checker.misplacedPage !== undefined;
   return { records, holes, continuations, hasSkippedPage, hasStalePage, usedPages, damage };
 }

@@ -16,7 +16,9 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import type { Change } from '../../store/mvcc/key-change.ts';
 import { FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import { type FoundRecord, readRecord, RecordsView } from '../pages/found-record.ts';
+import { type FoundRecord, readRecord } from '../pages/found-record.ts';
+import type { RecordList } from '../pages/record-list.ts';
+import { RecordsView } from '../pages/records-view.ts';
 import { applyLeniently, type LenientJob } from './behind-gap.ts';
 import type { Repaired } from './repair-history.ts';
 import { liftLaterRestrictions } from './small-buckets.ts';
@@ -26,7 +28,7 @@ const ESTIMATED_SUB = 2 ** 30;
 
 export interface LossyHistory {
   /** All records that were found, in revision order. */
-  found: readonly FoundRecord[];
+  found: RecordList;
   repaired: Repaired;
   /** The other buckets. */
   others: BackendView;
@@ -58,7 +60,7 @@ export async function estimateLostWrites(history: LossyHistory, job: LenientJob)
     const revision = Math.min(hole.last, upTo);
     const { key, value, lease, ...head } = keyValue.decode(bytes);
     if (hasCurrentLeases && lease !== 0n && !others.get('lease', leaseKey(lease))) continue;
-    const known = repaired.newest[repaired.keys.find(fromLatin1(name))];
+    const known = repaired.newest.get(repaired.keys.find(fromLatin1(name)));
     const stored = known && !isDelete ? keyValue.decode(readRecord(known)).value : undefined;
     const isCopy = stored && hasLostSector(known!) && isDamagedCopy(value, stored);
     const isShown = isCopy || (stored && compareBytes(stored, value) === 0);
@@ -84,17 +86,18 @@ export function repairValues(
   { keys, newest }: Repaired,
   entries: Iterable<WalEntry>,
 ): Pair[] {
-  const records = new Map<FoundRecord, Pair>();
+  const records = new Map<number, Pair>();
   for (const entry of contradicted.size > 0 || newest.some(mayBeAltered) ? entries : []) {
     for (const { requestPut: put } of flatten(writeIn(entry) ?? {})) {
-      const record = put && newest[keys.find(put.key)];
+      const id = put ? keys.find(put.key) : -1;
+      const record = newest.get(id);
       if (!put || !record || record.origin.by === 'WAL') continue;
       if (!mayBeAltered(record) && !contradicted.has(latin1(put.key))) continue;
       const stored = keyValue.decode(readRecord(record));
-      if (compareBytes(put.value, stored.value) === 0) records.delete(record);
+      if (compareBytes(put.value, stored.value) === 0) records.delete(id);
       if (!isDamagedCopy(put.value, stored.value)) continue;
       const value = keyValue.encode({ ...stored, value: put.value });
-      records.set(record, { key: encodeRevision(record.main, record.sub), value });
+      records.set(id, { key: encodeRevision(record.main, record.sub), value });
     }
   }
   return [...records.values()];

@@ -2,16 +2,20 @@
  * Turns salvaged records into a history that etcd accepts. A history with a gap would mislead watchers, so it is
  * compacted at the last revision that a loss affects. The newest record of every key is kept.
  */
-import { partitionPoint } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
-import { type FoundRecord, readHead } from '../pages/found-record.ts';
+import type { FoundRecord } from '../pages/found-record.ts';
+import { RecordList } from '../pages/record-list.ts';
 import type { RecordSet } from '../pages/record-set.ts';
+import { ValueReader, valueSizeOf } from '../pages/records-view.ts';
 import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
+/** Marks of a record: it does not count, or it is the value of its key at the compaction. */
+const [IGNORED, CURRENT] = [1, 2];
+const DISCARD = { add() {} };
 
 export interface RepairJob {
   set: RecordSet;
@@ -25,11 +29,11 @@ export interface RepairJob {
 }
 
 export interface Repaired {
-  records: FoundRecord[];
+  records: RecordList;
   /** Index of `records`. */
   keys: KeyIndex;
   /** The newest record of each key, by its id in `keys`. */
-  newest: FoundRecord[];
+  newest: RecordList;
   /** Revision at which the result is compacted, or −1. */
   compactRevision: number;
   /** Revisions above the cluster's compaction of which records are missing. */
@@ -56,16 +60,16 @@ export function unknownRevisions(
 }
 
 /** Returns the revisions in `(after, upTo]` that lack a record. */
-export function lostRevisions(records: readonly FoundRecord[], after: number, upTo: number): RevisionRange[] {
+export function lostRevisions(records: RecordList, after: number, upTo: number): RevisionRange[] {
   const lost: RevisionRange[] = [];
   let expected = Math.max(after, 1) + 1;
-  for (let i = partitionPoint(records, ({ main }) => main <= after); i < records.length; i++) {
-    const { main, sub, isRevisionEnd } = records[i]!;
+  for (let i = records.partitionPoint(({ main }) => main <= after); i < records.length; i++) {
+    const { main, sub, isRevisionEnd } = records.get(i)!;
     if (main > upTo) break;
-    const previous = records[i - 1];
+    const previous = records.get(i - 1);
     appendRange(lost, expected, main - 1);
     const isInSequence = sub === (previous?.main === main ? previous.sub + 1 : 0);
-    if (!isInSequence || (isRevisionEnd === false && records[i + 1]?.main !== main))
+    if (!isInSequence || (isRevisionEnd === false && records.get(i + 1)?.main !== main))
       appendRange(lost, main, main);
     expected = main + 1;
   }
@@ -79,11 +83,13 @@ export function lostRevisions(records: readonly FoundRecord[], after: number, up
  */
 export function partialRevisions(set: RecordSet, after: number, upTo: number): RevisionRange[] {
   const { records } = set;
-  const unfinished = new Set(set.continuations.flatMap(({ main, sub }) => (set.find(main, sub) ? [] : main)));
+  const unfinished = new Set(
+    set.continuations.flatMap((position) => (set.has(position) ? [] : position.main)),
+  );
   const partial: RevisionRange[] = [];
-  for (let i = partitionPoint(records, ({ main }) => main <= after); i < records.length; i++) {
-    const { main, isRevisionEnd } = records[i]!;
-    const next = records[i + 1];
+  for (let i = records.partitionPoint(({ main }) => main <= after); i < records.length; i++) {
+    const { main, isRevisionEnd } = records.get(i)!;
+    const next = records.get(i + 1);
     if (main > upTo) break;
     if (next?.main === main) continue;
     const isFollowed = next?.main === main + 1 && next.sub === 0;
@@ -94,7 +100,8 @@ export function partialRevisions(set: RecordSet, after: number, upTo: number): R
 
 export async function repairHistory(job: RepairJob): Promise<Repaired> {
   const { set, revision, confirmed, pacer } = job;
-  const records = set.records.filter(({ main }) => main <= revision);
+  const { records } = set;
+  const end = records.partitionPoint(({ main }) => main <= revision);
   const lost = subtractRanges(lostRevisions(records, job.compactRevision, revision), confirmed);
   const partial = [confirmed, lost].reduce<RevisionRange[]>(
     subtractRanges,
@@ -109,15 +116,16 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
   let contradictedRevision = 0;
 
   const keys = new KeyIndex();
-  /** The key id of each record, or −1 for a record that is ignored. */
-  const ids = new Int32Array(records.length);
-  const newest: FoundRecord[] = [];
-  const view = new RecordView();
-  for (let at = 0; at < records.length; at++) {
+  const leastCompactRevision = compactRevision;
+  const marks = new Uint8Array(end);
+  const newest = new RecordList();
+  const [view, reader] = [new RecordView(), new ValueReader(records, end)];
+  for (let at = 0; at < end; at++) {
     if (at % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
-    const record = records[at]!;
-    const head = decodeHead(record, view);
-    const id = keys.find(head, view.keyStart, view.keyEnd);
+    const record = records.get(at)!;
+    const doubtBefore = record.doubt;
+    decodeRecord(record, view, reader, at);
+    const id = keys.find(reader.bytes, view.keyStart, view.keyEnd);
     const isOld = record.main <= job.compactRevision;
     // A record that the compaction deleted shows that the earlier records of its key are obsolete too.
     if (set.isCompacted(record)) view.isTombstone = true;
@@ -125,14 +133,16 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     // An estimate, or a stale or damaged page, must not override a record that is known to have survived the compaction.
     const isUnproven = record.origin.by !== 'WAL' || record.doubt !== undefined;
     const mayBeWrong = record.doubt === 'replayed' || (isUnproven && !set.mayHaveStaleLeaf);
-    const followsSurvivor = isOld && id !== -1 && !newest[id]!.isTombstone && hasSurvived(newest[id]!);
+    const previous = isOld ? newest.get(id) : undefined;
+    const followsSurvivor = previous && !previous.isTombstone && hasSurvived(previous);
     if (followsSurvivor && mayBeWrong && !hasSurvived(record)) {
-      ids[at] = -1;
+      marks[at] = IGNORED;
+      if (record.doubt !== doubtBefore) records.set(at, record);
       continue;
     }
     if (isOld && !isProvenLive(record) && record.doubt !== 'page-scan') record.doubt ??= 'may-be-deleted';
     // A compaction deletes the records of a key from the oldest, so those that it has left are consecutive.
-    const isSuccessor = isOld && id !== -1 && isKept(record) && isKept(newest[id]!);
+    const isSuccessor = previous && isKept(record) && isKept(previous);
     if (isSuccessor && !followsHistory(view, keys, id))
       [record.doubt, contradictedRevision] = ['history', record.main];
     if (!isOld && !followsHistory(view, keys, id)) {
@@ -140,32 +150,39 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
       if (record.main < firstHole && !view.isEmpty)
         [record.doubt, contradictedRevision] = ['history', record.main];
     }
-    if (id === -1) keys.add(view, head, view.keyStart, view.keyEnd);
-    else keys.append(view, id);
-    ids[at] = id === -1 ? keys.idCount - 1 : id;
-    newest[ids[at]!] = record;
+    if (record.doubt !== doubtBefore) records.set(at, record);
+    if (id === -1) {
+      keys.add(view, reader.bytes, view.keyStart, view.keyEnd);
+      newest.push(record);
+      continue;
+    }
+    keys.append(view, id);
+    newest.set(id, record);
+    // The result will be compacted at least here, so the index need not hold the earlier revisions until then.
+    if (record.main <= leastCompactRevision && !view.isTombstone) keys.compact(id, record.main, DISCARD);
   }
 
-  const kept = records.filter((record, i) => {
-    const { main, sub, isTombstone } = record;
-    if (main > compactRevision) return true;
-    if (ids[i] === -1) return false;
-    if (isTombstone) return main === compactRevision && !set.isCompacted(record);
-    return keys.seek(ids[i]!, compactRevision) && keys.main === main && keys.sub === sub;
+  for (let id = 0; id < keys.idCount; id++) {
+    if (id % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    if (keys.seek(id, compactRevision)) marks[records.indexOf(keys)] = CURRENT;
+    keys.compact(id, compactRevision, DISCARD);
+  }
+  const kept = records.filter((record, at) => {
+    if (record.main > compactRevision) return at < end;
+    if (!record.isTombstone) return marks[at] === CURRENT;
+    return at < end && marks[at] !== IGNORED && record.main === compactRevision && !set.isCompacted(record);
   });
-  for (let id = 0; id < keys.idCount; id++) keys.compact(id, compactRevision, { add() {} });
   return { records: kept, keys, newest, compactRevision, lost, partial, unknown, contradictedRevision };
 }
 
-/** Decodes a record into `view`, and returns the bytes to which the positions in the view refer. */
-function decodeHead(record: FoundRecord, view: RecordView): Uint8Array {
-  const head = readHead(record);
-  const problem = view.decodeValue(head, 0, head.length);
+/** Decodes the record at `index` into `view`, whose positions then refer to the bytes of the reader. */
+function decodeRecord(record: FoundRecord, view: RecordView, reader: ValueReader, index: number): void {
+  const start = reader.load(record, index);
+  const problem = view.decodeValue(reader.bytes, start, start + valueSizeOf(record));
   if (problem) throw malformedRecord(problem);
   view.main = record.main;
   view.sub = record.sub;
   view.isTombstone = record.isTombstone;
-  return head;
 }
 
 /** Returns whether a record continues the earlier records of its key, which has `id` in the index or is new. */

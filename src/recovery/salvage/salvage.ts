@@ -7,6 +7,7 @@
  * 4. `repair-history.ts` makes the history consistent.
  * 5. `lost-writes.ts` estimates the last writes in the holes that remain.
  */
+import { collectGarbage } from '../../bytes/memory/garbage.ts';
 import { latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { affectedBy } from '../../errors.ts';
@@ -25,9 +26,11 @@ import { TRAITS, type Version } from '../../store/versions.ts';
 import type { InputDatabase } from '../inputs/database.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
 import type { Loss } from '../../state/losses.ts';
-import { type FoundRecord, newRecord, type RecordOrigin, RecordsView } from '../pages/found-record.ts';
+import { type FoundRecord, newRecord, type RecordOrigin } from '../pages/found-record.ts';
 import { scanRecords, scanRoots } from '../pages/page-scan.ts';
+import { RecordList } from '../pages/record-list.ts';
 import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
+import { RecordsView } from '../pages/records-view.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
 import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
@@ -83,6 +86,8 @@ export interface Salvaged extends Repaired {
 /** Number of databases that are used. Each has up to two trees, and the WAL needs one coverage. */
 const DATABASES_MAX = COVERAGES_MAX / 2 - 1;
 
+const LARGE_FILE_BYTES = 256 << 20;
+
 const ALL_HOLDERS = 2 ** COVERAGES_MAX - 1;
 
 /** Codes of the findings that a stale page causes in a tree whose pages are valid. */
@@ -97,6 +102,13 @@ interface HistoryEnd {
 
 /** Returns undefined if the databases hold no record and no tree. */
 export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
+  const salvaged = await salvageRecords(job);
+  // The records that the result does not keep are usually most of them.
+  if (job.databases.some(({ file }) => file.size > LARGE_FILE_BYTES)) collectGarbage();
+  return salvaged;
+}
+
+async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
   const { version, pacer } = job;
   const { set, trees, historyEnd: foundEnd } = await collect(job);
   if (set.records.length === 0 && trees.length === 0) return undefined;
@@ -190,9 +202,8 @@ async function repairWithEstimates(
     ...(await estimateLostWrites({ ...known, found: set.records, repaired, index }, job)),
   ];
   if (rows.length === 0) return repaired;
-  const records = rows.map((row) => recordOfRow(row, { path: job.walPath, by: 'WAL' }));
-  for (const record of records) record.doubt = 'replayed';
-  set.add(records);
+  const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
+  set.add(RecordList.of(rows.map((row) => ({ ...recordOfRow(row, origin), doubt: 'replayed' }))));
   return await repairHistory(repair);
 }
 
@@ -269,7 +280,8 @@ async function collect(
   }
   if (replayed) {
     const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
-    const records = Array.from(replayed.rows, (row) => recordOfRow(row, origin));
+    const records = new RecordList();
+    for (const row of replayed.rows) records.push(recordOfRow(row, origin));
     set.addCovered(records, { ranges: [replayed.range], compactRevision: -1, survivedRevision: -1 });
   }
 
@@ -300,10 +312,12 @@ async function collect(
 }
 
 /** Returns the highest revision, ignoring a tombstone far above its predecessor, which may have a damaged key. */
-function lastCredibleRevision(records: readonly FoundRecord[]): number {
-  const isCredible = ({ main, isTombstone }: FoundRecord, i: number): boolean =>
-    !isTombstone || main <= (records[i - 1]?.main ?? 1) + 1;
-  return records.findLast(isCredible)?.main ?? 1;
+function lastCredibleRevision(records: RecordList): number {
+  for (let at = records.length - 1; at >= 0; at--) {
+    const { main, isTombstone } = records.get(at)!;
+    if (!isTombstone || main <= (records.get(at - 1)?.main ?? 1) + 1) return main;
+  }
+  return 1;
 }
 
 /** Returns the trees of a file, newest first, and how the newest one was found. */
@@ -369,11 +383,10 @@ async function fillFromWal(
     (record) => record.main <= found.historyEnd.revision && !set.isCompacted(record),
   );
   const rows = new RecordsView(stored, found.others);
-  const doubtful = new Set(
-    stored.flatMap((record) =>
-      record.main <= compactRevision && !set.hasSurvived(record, compactRevision) ? record.main : [],
-    ),
-  );
+  const doubtful = new Set<number>();
+  for (const record of stored)
+    if (record.main <= compactRevision && !set.hasSurvived(record, compactRevision))
+      doubtful.add(record.main);
   const allAnchors = await findAnchors(rows, wal.entriesIn(0, wal.lastIndex), pacer);
   const historyEnd = placeEnd(found.historyEnd, allAnchors, job);
   const { index = wal.lastIndex, revision, isOpenEnded } = historyEnd;
@@ -392,7 +405,7 @@ async function fillFromWal(
   if (hole)
     anchors.unshift(...anchorBefore(anchors[0]!, hole.first - 1, wal.entriesIn(0, anchors[0]!.index)));
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
-  const added: FoundRecord[] = [];
+  const added = new RecordList();
   // The absence of such a record does not show that a compaction has deleted it.
   const contradicted = contradictedKeysOf(job);
   let reached: Anchor | undefined = anchors.at(-1);
@@ -411,8 +424,9 @@ async function fillFromWal(
     if (steps.at(-1)!.index === index) reached = steps.at(-1);
     for (const row of records) {
       const record = recordOfRow(row, origin);
-      const old = set.find(record.main, record.sub);
-      if (row.isStored && old) old.doubt = undefined;
+      const at = set.records.indexOf(record);
+      const old = set.records.get(at);
+      if (row.isStored && old?.doubt) set.records.set(at, { ...old, doubt: undefined });
       if (row.isStored) continue;
       if (!isExact) record.doubt = 'rebuilt';
       // A record that the compaction deleted only serves to make the earlier records of its key obsolete.

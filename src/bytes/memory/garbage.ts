@@ -1,0 +1,16 @@
+/**
+ * Frees dead typed arrays at once. V8 lets their memory grow in proportion to what was live before, so a phase that
+ * follows a large one would add its memory to that phase's instead of reusing it.
+ */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+/** Runs a full collection, which takes some milliseconds. */
+export function collectGarbage(): void {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  setFlagsFromString('--no-expose-gc');
+  // The second run waits until the first has freed its buffers in the background.
+  collect();
+  collect();
+}
