@@ -1,6 +1,6 @@
 // Writes the files of the npm package from the compiler's output: the program, the library and its types.
 import { isAscii } from 'node:buffer';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, posix, resolve } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
@@ -113,6 +113,9 @@ function writeCodeCache(folder) {
   if (!isAscii(readFileSync(join(folder, 'etcdkit.cjs')))) throw new Error('etcdkit.cjs must be ASCII');
   const command = ['snapshot', 'verify', 'fixtures/snap/snap-3.6.db', '--write-out=json'];
   execFileSync(process.execPath, ['bin/code-cache.js', resolve(folder), ...command], { env: {} });
+  // This request fails, but only after most of the client has run. The cache keeps what it already holds.
+  const get = ['ctl', 'get', 'a', `--endpoints=unix:${join(folder, 'absent')}`, '--command-timeout=100ms'];
+  spawnSync(process.execPath, ['bin/code-cache.js', resolve(folder), ...get], { env: {} });
 }
 
 /** Joins the declarations that the library's entry reaches into one file, with an ambient module for each. */

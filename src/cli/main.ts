@@ -2,8 +2,7 @@
 import { hasDebugFlag } from './argv.ts';
 import { describeError, endNow, endWith, EXIT_CODES } from './exit.ts';
 import { writeError } from './output.ts';
-import { run } from './run.ts';
-import { isNamedEtcd, styleOf } from './style.ts';
+import { isNamedEtcd, isNamedEtcdctl, styleOf } from './style.ts';
 
 const [, programPath = '', ...words] = process.argv;
 const argv = isNamedEtcd(programPath) ? ['serve', ...words] : words;
@@ -15,6 +14,17 @@ for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
   });
 }
 
+/** A script can start `ctl` thousands of times, so it skips the tables of the other commands. */
+async function start(): Promise<number> {
+  const invocation = { argv, programPath, environment: process.env };
+  const isEtcdctl = isNamedEtcdctl(programPath);
+  if (!isEtcdctl && argv[0] !== 'ctl') return await (await import('./run.ts')).run(invocation);
+  const { runCtl } = await import('./ctl/run.ts');
+  return await (isEtcdctl
+    ? runCtl(invocation, 'etcdctl')
+    : runCtl({ ...invocation, argv: argv.slice(1) }, 'etcdkit ctl'));
+}
+
 // The binary needs CommonJS, which has no top-level await. The first code applies if the command never finishes.
 endWith(EXIT_CODES.failed);
-void run({ argv, programPath, environment: process.env }).then(endWith);
+void start().then(endWith);

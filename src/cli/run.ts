@@ -10,7 +10,7 @@ import type { NamedOutput } from './output-names.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
 import { withOneSpelling } from './spellings.ts';
-import { chooseStyle, COMPAT_VARIABLE, type Style, styleOf } from './style.ts';
+import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } from './style.ts';
 
 /** Runs the command and returns its exit code. Never throws. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -19,7 +19,7 @@ export async function run(invocation: Invocation): Promise<number> {
   try {
     const { argv, programPath, environment } = invocation;
     const surroundings = { programPath, variable: environment[COMPAT_VARIABLE] };
-    if (/(?:^|[/\\])etcdctl(?:\.[cm]?js)?$/.test(programPath)) return await runAsCtl(invocation, 'etcdctl');
+    if (isNamedEtcdctl(programPath)) return await runAsCtl(invocation, 'etcdctl');
     const request = readCompletionRequest(argv);
     if (argv[request ? 2 : 0] === 'ctl') return await runAsCtl(invocation, 'etcdkit ctl');
     if (request) {

@@ -66,6 +66,10 @@ export function isNamedEtcd(programPath: string): boolean {
   return /(^|[/\\])etcd(\.[cm]?js)?$/.test(programPath);
 }
 
+export function isNamedEtcdctl(programPath: string): boolean {
+  return /(^|[/\\])etcdctl(\.[cm]?js)?$/.test(programPath);
+}
+
 function readCompat(value: string, from: string): SupportedVersion | undefined {
   if (value === 'off') return undefined;
   const version = SUPPORTED_VERSIONS.find((known) => known === value);
