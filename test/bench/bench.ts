@@ -1,34 +1,34 @@
 /**
  * Runs etcdkit and the Go tools alternately from the command line, and prints medians and ratios.
  *
- *   npm run bench -- [--size MB] [--runs N] [--warm | --cold] [--file BACKUP] [--only NAME]
+ *   npm run bench -- [--table core|others|growth] [--only NAME] [--shape compacted|live|many] [--size MB]
+ *                    [--file BACKUP] [--runs N] [--cold]
  *
- * `--only` takes a part of a job's name, or the name of a table: `core` or `others`.
- * Real etcd creates the database, which is kept in the oracle's cache for the next run.
+ * `--only` takes a part of a job's name. Real etcd creates the databases, which are kept in the oracle's cache.
  */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeBenchDatabase } from '../oracle/bench-database.ts';
-import { cacheFolder } from '../oracle/cache.ts';
+import type { BenchShape } from '../oracle/bench-database.ts';
 import { startEtcd } from '../oracle/etcd.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { type Job, jobs } from './jobs.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
 import { unappliedDirectory } from './recovery-inputs.ts';
-import { restored } from './server-start.ts';
+import { backupOf, restored } from './server-start.ts';
 import { writeSmallEntries } from './small-entries.ts';
 
 const { values } = parseArgs({
   options: {
-    size: { type: 'string', default: '900' },
-    runs: { type: 'string', default: '5' },
+    table: { type: 'string', default: 'core' },
+    only: { type: 'string', default: '' },
+    shape: { type: 'string' },
+    size: { type: 'string' },
     file: { type: 'string' },
-    only: { type: 'string' },
+    runs: { type: 'string' },
     cold: { type: 'boolean', default: false },
-    warm: { type: 'boolean', default: false },
   },
 });
 
@@ -38,19 +38,16 @@ const TABLE_HEAD = `
 
 const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 
-async function databaseFile(): Promise<string> {
-  if (values.file !== undefined) return resolve(values.file);
-  const path = join(cacheFolder(), `bench-${values.size}.db`);
-  if (!existsSync(path)) {
-    say(`making a database of about ${values.size} MB with etcd 3.6`);
-    await makeBenchDatabase(path, { sizeBytes: Number(values.size) * 1_000_000 });
-  }
-  return path;
-}
+/** The databases of each table, with their sizes in MB, and the number of runs. */
+const TABLES = {
+  core: { sizes: { compacted: 900, live: 900, many: 1070 }, runs: 5 },
+  others: { sizes: { compacted: 900 }, runs: 5 },
+  growth: { sizes: { many: 8000 }, runs: 1 },
+};
 
 interface Result {
   ours: Measurement;
-  theirs: Measurement;
+  theirs: Measurement | undefined;
 }
 
 type Cache = 'warm' | 'cold';
@@ -66,59 +63,66 @@ function runJob(job: Job, cache: Cache, runs: number): Result[] {
           if (command.reads !== undefined) (cache === 'cold' ? makeCold : makeWarm)(command.reads);
         },
       });
-    const [ours, theirs] =
-      run % 2 === 0 ? [once(job.ours), once(job.theirs)] : [once(job.theirs), once(job.ours)].reverse();
-    results.push({ ours: ours!, theirs: theirs! });
+    const first = job.theirs && run % 2 === 1 ? once(job.theirs) : undefined;
+    results.push({ ours: once(job.ours), theirs: first ?? (job.theirs && once(job.theirs)) });
   }
   return results;
 }
 
 function rowOf(job: Job, results: readonly Result[]): string {
   const of = (pick: (result: Result) => number): number => median(results.map(pick));
-  const ratio = of(({ ours, theirs }) => ours.wallSeconds / theirs.wallSeconds);
+  const ratio = of(({ ours, theirs }) => ours.wallSeconds / (theirs?.wallSeconds ?? Number.NaN));
   const peaks = (side: 'ours' | 'theirs'): number =>
-    Math.max(...results.map((result) => result[side].peakBytes ?? 0));
+    Math.max(...results.map((result) => result[side]?.peakBytes ?? Number.NaN));
   const cells = [
     job.name,
     of(({ ours }) => ours.wallSeconds).toFixed(2),
-    of(({ theirs }) => theirs.wallSeconds).toFixed(2),
+    of(({ theirs }) => theirs?.wallSeconds ?? Number.NaN).toFixed(2),
     ratio.toFixed(2),
-    `≤ ${job.target}`,
+    job.target === undefined ? '' : `≤ ${job.target}`,
     of(({ ours }) => ours.cpuSeconds).toFixed(2),
-    of(({ theirs }) => theirs.cpuSeconds).toFixed(2),
+    of(({ theirs }) => theirs?.cpuSeconds ?? Number.NaN).toFixed(2),
     (peaks('ours') / 1e6).toFixed(0),
     job.targetBytes === undefined ? '' : `≤ ${job.targetBytes / 1e6}`,
     (peaks('theirs') / 1e6).toFixed(0),
   ];
-  return `| ${cells.join(' | ')} |`;
+  return `| ${cells.map((cell) => (cell === 'NaN' ? '' : cell)).join(' | ')} |`;
 }
 
-const backup = await databaseFile();
-const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
-const server = await startEtcd('3.6', await restored(backup, join(scratch, 'served')));
-const smallEntries = writeSmallEntries(join(scratch, 'small-entries'));
-const caches: Cache[] = values.cold ? ['cold'] : values.warm ? ['warm'] : ['warm', 'cold'];
-const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
-try {
-  for (const cache of caches) {
-    say(`\n${backup}, ${cache} page cache, ${values.runs} runs each, ${machine}`);
+async function runTable(table: keyof typeof TABLES, shape: BenchShape, backup: string): Promise<void> {
+  const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
+  const isOthers = table === 'others';
+  const server = isOthers
+    ? await startEtcd('3.6', await restored(backup, join(scratch, 'served')))
+    : undefined;
+  try {
     const places = {
       root: projectRoot(),
       backup,
+      shape,
       small: fixture('snap/snap-3.6.db'),
       scratch: join(scratch, 'run'),
-      endpoint: server.endpoint,
-      logged: unpacked('wal/multisegment-3.7.tar.gz', 'seg3.7'),
-      smallEntries,
-      unapplied: await unappliedDirectory(),
+      endpoint: server?.endpoint ?? '',
+      logged: isOthers ? unpacked('wal/multisegment-3.7.tar.gz', 'seg3.7') : '',
+      smallEntries: isOthers ? writeSmallEntries(join(scratch, 'small-entries')) : '',
+      unapplied: isOthers ? await unappliedDirectory() : '',
     };
-    for (const [table, all] of Object.entries(jobs(places))) {
-      const chosen = all.filter(({ name }) => table === values.only || name.includes(values.only ?? ''));
-      if (chosen.length > 0) say(TABLE_HEAD);
-      for (const job of chosen) say(rowOf(job, runJob(job, cache, Number(values.runs))));
-    }
+    const [cache, runs] = [values.cold ? 'cold' : 'warm', Number(values.runs ?? TABLES[table].runs)] as const;
+    const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
+    say(`\n${backup}, ${cache} page cache, ${runs} runs each, ${machine}${TABLE_HEAD}`);
+    for (const job of jobs(places)[table])
+      if (job.name.includes(values.only)) say(rowOf(job, runJob(job, cache, runs)));
+  } finally {
+    await server?.stop();
+    rmSync(scratch, { recursive: true, force: true });
   }
-} finally {
-  await server.stop();
-  rmSync(scratch, { recursive: true, force: true });
 }
+
+if (!Object.hasOwn(TABLES, values.table)) throw new TypeError(`there is no table ${values.table}`);
+const table = values.table as keyof typeof TABLES;
+const databases = Object.entries(TABLES[table].sizes) as Array<[BenchShape, number]>;
+const chosen = databases.filter(([shape]) => shape === (values.shape ?? shape));
+if (values.file !== undefined) await runTable(table, chosen[0]![0], resolve(values.file));
+else
+  for (const [shape, megabytes] of chosen)
+    await runTable(table, shape, await backupOf(Number(values.size ?? megabytes), shape));

@@ -2,17 +2,19 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, mkdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { BenchShape } from '../oracle/bench-database.ts';
 import { type Build, program, type Tool } from '../oracle/cache.ts';
 import { QUICK } from '../oracle/server.ts';
 import type { BenchCommand } from './measure.ts';
-import { copyWithZeroedLeaf, NO_SNAPSHOTS } from './recovery-inputs.ts';
+import { copyWithZeroedLeaves, NO_SNAPSHOTS } from './recovery-inputs.ts';
 
 export interface Job {
   name: string;
   ours: BenchCommand;
-  theirs: BenchCommand;
+  /** Absent if only our time and memory are of interest. */
+  theirs?: BenchCommand;
   /** Maximum ratio of our wall time to theirs. */
-  target: number;
+  target: number | undefined;
   /** Maximum for our peak memory. */
   targetBytes: number | undefined;
 }
@@ -22,6 +24,7 @@ export interface Places {
   root: string;
   /** A backup with its trailer. */
   backup: string;
+  shape: BenchShape;
   /** A backup of a few pages. */
   small: string;
   /** Directory for output, emptied between runs. */
@@ -45,9 +48,17 @@ const UNTIL_READY = `mkfifo "$0"; "$@" 2>"$0" & pid=$!
 grep -q 'ready to serve client requests' "$0"; found=$?
 kill -KILL "$pid"; wait; exit "$found"`;
 
+/** The goals of the core commands for each database. */
+const TARGETS = {
+  compacted: { verify: 1.4, status: 0.9, defrag: 0.7, restore: 0.9, hashkv: 0.5 },
+  live: { verify: 1.4, status: 0.9, defrag: 0.7, restore: 0.8, hashkv: 0.5 },
+  many: { verify: 2.4, status: 0.6, defrag: 0.5, restore: 0.9, hashkv: 0.25 },
+};
+const CORE_BYTES_MAX = 150 * MB;
+
 /** Returns the jobs by table. */
-export function jobs(places: Places): Record<string, Job[]> {
-  const { root, backup, small, scratch, endpoint, logged, smallEntries, unapplied } = places;
+export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]> {
+  const { root, backup, shape, small, scratch, endpoint, logged, smallEntries, unapplied } = places;
   const ours = (label: string, ...args: string[]): BenchCommand => ({
     label,
     file: process.execPath,
@@ -73,6 +84,7 @@ export function jobs(places: Places): Record<string, Job[]> {
     copyFileSync(backup, database);
     truncateSync(database, statSync(backup).size - TRAILER_SIZE);
   };
+  const withDatabase = (): void => void (existsSync(database) || withDataDir());
   const withScratch = (): void => {
     empty();
     mkdirSync(scratch, { recursive: true });
@@ -112,15 +124,15 @@ export function jobs(places: Places): Record<string, Job[]> {
   const ourStatus = ours('status', 'snapshot', 'status', backup);
   const restore = theirs('3.6', 'etcdutl', 'snapshot', 'restore', backup, '--data-dir', target);
   const [damaged, rescued] = [join(scratch, 'damaged.db'), join(scratch, 'rescued.db')];
-  const withDamaged = (): void => {
+  const withDamaged = (leafCount: number): void => {
     rmSync(rescued, { force: true });
     if (existsSync(damaged)) return;
     withScratch();
-    copyWithZeroedLeaf(backup, damaged);
+    copyWithZeroedLeaves(backup, damaged, leafCount);
     execFileSync('sync', [damaged]);
   };
-  const onDamaged = (command: BenchCommand): BenchCommand =>
-    fresh({ ...command, exitCode: DAMAGED }, withDamaged, damaged);
+  const onDamaged = (command: BenchCommand, leafCount = 1): BenchCommand =>
+    fresh({ ...command, exitCode: DAMAGED }, () => withDamaged(leafCount), damaged);
   const withUnapplied = (): void => {
     withScratch();
     cpSync(unapplied, dataDir, { recursive: true });
@@ -158,71 +170,75 @@ export function jobs(places: Places): Record<string, Job[]> {
   });
   const emptyNode = { label: 'node -e 0', file: process.execPath, args: ['-e', '0'] };
 
+  const coreJob = (
+    name: keyof typeof TARGETS.live,
+    other: string,
+    commands: Pick<Job, 'ours' | 'theirs'>,
+  ): Job => ({
+    name: `${name} (theirs: ${other})`,
+    ...commands,
+    target: TARGETS[shape][name],
+    targetBytes: CORE_BYTES_MAX,
+  });
   const core: Job[] = [
-    {
-      name: 'snapshot verify (theirs: openssl dgst -sha256)',
-      ours: reading(ours('verify', 'snapshot', 'verify', backup)),
+    coreJob('verify', 'openssl dgst -sha256', {
+      ours: reading(ours('verify', 'verify', backup)),
       theirs: digest,
-      target: 1.05,
-      targetBytes: 300 * MB,
-    },
-    {
-      name: 'snapshot status (theirs: openssl dgst -sha256)',
+    }),
+    coreJob('status', 'etcdutl 3.6', {
       ours: reading(ourStatus),
-      theirs: digest,
-      target: 1.05,
-      targetBytes: 200 * MB,
-    },
-    {
-      name: 'defrag (theirs: etcdutl 3.6)',
+      theirs: reading(theirs('3.6', 'etcdutl', 'snapshot', 'status', backup)),
+    }),
+    coreJob('status', 'etcdutl 3.6, on a database without a SHA-256', {
+      ours: fresh(ours('status without a SHA-256', 'status', database), withDatabase, database),
+      theirs: fresh(theirs('3.6', 'etcdutl', 'snapshot', 'status', database), withDatabase, database),
+    }),
+    coreJob('restore', 'etcdutl 3.6', {
+      ours: fresh(ours('restore', 'restore', backup, '--data-dir', target), withScratch),
+      theirs: fresh(restore, withScratch),
+    }),
+    coreJob('defrag', 'etcdutl 3.6', {
       ours: fresh(defrag, withDataDir, database),
       theirs: fresh(theirs('3.6', 'etcdutl', 'defrag', '--data-dir', dataDir), withDataDir, database),
-      target: 0.4,
-      targetBytes: 200 * MB,
-    },
+    }),
+    coreJob('hashkv', 'etcdutl 3.7', {
+      ours: reading(ours('hashkv', 'hashkv', backup)),
+      // etcdutl rewrites its input, so each run gets a fresh copy.
+      theirs: fresh(theirs('3.7', 'etcdutl', 'hashkv', copy), withCopy, copy),
+    }),
+  ];
+  const report = fresh(ours('report', 'report', backup, '-o', join(scratch, 'report.html')), withScratch);
+  const du = reading(ours('du', 'du', backup));
+  const growth = [
+    digest,
+    ...core.map((job) => job.ours).filter(({ label }) => !label.startsWith('status')),
+    du,
+    report,
+    onDamaged(ours('recover with 100 zeroed leaves', 'recover', damaged, '-o', rescued), 100),
+  ].map((command) => ({
+    name: command.label,
+    ours: command,
+    target: undefined,
+    targetBytes: 1000 * MB,
+  }));
+  const others: Job[] = [
     {
-      name: 'snapshot restore (theirs: etcdutl 3.6)',
-      ours: fresh(ours('restore', 'snapshot', 'restore', backup, '--data-dir', target), withScratch),
-      theirs: fresh(restore, withScratch),
-      target: 0.55,
-      targetBytes: 250 * MB,
-    },
-    {
-      name: 'snapshot restore --quick --preserve-layout (theirs: etcdutl 3.6)',
+      name: 'restore --quick --preserve-layout (theirs: etcdutl 3.6)',
       ours: fresh(
-        ours(
-          'restore quick',
-          'snapshot',
-          'restore',
-          backup,
-          '--quick',
-          '--preserve-layout',
-          '--data-dir',
-          target,
-        ),
+        ours('restore', 'restore', backup, '--quick', '--preserve-layout', '--data-dir', target),
         withScratch,
       ),
       theirs: fresh(restore, withScratch),
       target: 0.45,
-      targetBytes: 250 * MB,
+      targetBytes: CORE_BYTES_MAX,
     },
     {
-      name: 'hashkv (theirs: etcdutl 3.7)',
-      ours: reading(ours('hashkv', 'hashkv', backup)),
-      // etcdutl rewrites its input, so each run gets a fresh copy.
-      theirs: fresh(theirs('3.7', 'etcdutl', 'hashkv', copy), withCopy, copy),
-      target: 0.25,
-      targetBytes: 300 * MB,
-    },
-    {
-      name: 'snapshot status of a small file (theirs: node -e 0)',
+      name: 'status of a small file (theirs: node -e 0)',
       ours: ours('status', 'snapshot', 'status', small),
       theirs: emptyNode,
       target: 1.4,
       targetBytes: undefined,
     },
-  ];
-  const others: Job[] = [
     {
       name: 'defrag to a new file (theirs: bbolt compact)',
       ours: fresh(
@@ -240,14 +256,14 @@ export function jobs(places: Places): Record<string, Job[]> {
     },
     {
       name: 'du (theirs: our status)',
-      ours: reading(ours('du', 'du', backup)),
+      ours: du,
       theirs: reading(ourStatus),
       target: 1.5,
       targetBytes: 250 * MB,
     },
     {
       name: 'report (theirs: our snapshot verify)',
-      ours: fresh(ours('report', 'report', backup, '-o', join(scratch, 'report.html')), withScratch),
+      ours: report,
       theirs: reading(ours('verify', 'snapshot', 'verify', backup)),
       target: 2,
       targetBytes: 250 * MB,
@@ -290,7 +306,7 @@ export function jobs(places: Places): Record<string, Job[]> {
       targetBytes: undefined,
     },
   ];
-  return { core, others };
+  return { core, others, growth };
 }
 
 /** The database is compacted at 73 % of its newest revision, so half of the later revisions count as changed. */

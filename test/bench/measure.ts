@@ -65,8 +65,9 @@ export function makeCold(path: string): void {
   execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0'], { stdio: 'ignore' });
 }
 
-/** Loads a file into the page cache. */
+/** Loads a file into the page cache, and lets the disk finish all earlier writes. */
 export function makeWarm(path: string): void {
+  execFileSync('sync');
   execFileSync('dd', [`if=${path}`, 'of=/dev/null', 'bs=4M'], { stdio: 'ignore' });
 }
 

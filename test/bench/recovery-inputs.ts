@@ -22,8 +22,8 @@ export async function unappliedDirectory(): Promise<string> {
   return path;
 }
 
-/** Copies a database, and zeroes the leaf of bucket `key` that is three quarters through the bucket. */
-export function copyWithZeroedLeaf(path: string, copy: string): void {
+/** Copies a database, and zeroes `count` leaves of bucket `key` at even distances. The last one is three quarters through it. */
+export function copyWithZeroedLeaves(path: string, copy: string, count: number): void {
   const database = openDatabase(path);
   const { bolt } = database;
   const { pageSize } = bolt.live;
@@ -33,6 +33,13 @@ export function copyWithZeroedLeaf(path: string, copy: string): void {
   database.close();
   copyFileSync(path, copy);
   const fd = openSync(copy, 'r+');
-  writeSync(fd, Buffer.alloc(pageSize), 0, pageSize, offsets[Math.floor(offsets.length * 0.75)]);
+  for (let i = 1; i <= count; i++)
+    writeSync(
+      fd,
+      Buffer.alloc(pageSize),
+      0,
+      pageSize,
+      offsets[Math.floor((offsets.length * 0.75 * i) / count)],
+    );
   closeSync(fd);
 }

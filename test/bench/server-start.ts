@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { makeBenchDatabase } from '../oracle/bench-database.ts';
+import { type BenchShape, makeBenchDatabase } from '../oracle/bench-database.ts';
 import { cacheFolder } from '../oracle/cache.ts';
 import { ask, freeMemberPorts, peerUrlOf } from '../oracle/etcd.ts';
 import type { EtcdServer, Ports, StartOptions } from '../oracle/etcd.ts';
@@ -23,9 +23,9 @@ export interface StartResult {
 }
 
 /** Returns the backup, which real etcd creates once in the oracle's cache. */
-export async function backupOf(megabytes: number): Promise<string> {
-  const path = join(cacheFolder(), `bench-${megabytes}.db`);
-  if (!existsSync(path)) await makeBenchDatabase(path, { sizeBytes: megabytes * 1_000_000 });
+export async function backupOf(megabytes: number, shape: BenchShape = 'compacted'): Promise<string> {
+  const path = join(cacheFolder(), `bench-${shape}-${megabytes}.db`);
+  if (!existsSync(path)) await makeBenchDatabase(path, { sizeBytes: megabytes * 1_000_000, shape });
   return path;
 }
 

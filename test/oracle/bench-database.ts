@@ -1,8 +1,7 @@
 /**
  * Creates a large backup like that of a busy Kubernetes cluster, using real etcd 3.6: `node
  * dist/test/oracle/bench-database.js TARGET [megabytes=900] [seed=1] [data-dir]`. It writes about five revisions per
- * key, with values of 100 B to 2 KiB, then compacts so that about half of the pages are free. The seed determines the
- * keys, the values and the order of each key's revisions.
+ * key. The seed determines the keys, the values and the order of each key's revisions.
  */
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -11,16 +10,27 @@ import { fileURLToPath } from 'node:url';
 import { OracleError } from './cache.ts';
 import { compactPhysically, endpointStatus, runLoad, snapshotSave, startEtcd } from './etcd.ts';
 import type { EtcdServer } from './etcd.ts';
+import { writeSmallRecords } from './small-records.ts';
 
 // Measured values: file growth per revision, and the compaction point that frees half of the pages.
 const FILE_BYTES_PER_REVISION = 1520;
 const REVISIONS_PER_KEY = 5;
 const COMPACTED_SHARE = 0.73;
+const FILE_BYTES_PER_SMALL_RECORD = 535;
+const SMALL_RECORDS_PER_KEY = 4.4;
+
+/**
+ * `compacted` has values of 100 B to 2 KiB, and half of its pages are free. `live` has the same values, and was never
+ * compacted. `many` has records of 300 to 600 bytes, and was never compacted.
+ */
+export type BenchShape = 'compacted' | 'live' | 'many';
 
 export interface BenchDatabaseOptions {
   /** Target file size, accurate to a few percent. Defaults to 900 MB. */
   sizeBytes?: number;
   seed?: number;
+  /** Defaults to `compacted`. */
+  shape?: BenchShape;
   /**
    * Path at which to keep the stopped server's data directory. It must not exist. By default the directory is removed.
    */
@@ -51,7 +61,7 @@ export async function makeBenchDatabase(
   targetPath: string,
   options: BenchDatabaseOptions = {},
 ): Promise<BenchDatabaseReport> {
-  const { sizeBytes = 900e6, seed = 1, keepDataDir } = options;
+  const { sizeBytes = 900e6, seed = 1, shape = 'compacted', keepDataDir } = options;
   for (const path of [targetPath, keepDataDir]) {
     if (path !== undefined && existsSync(path)) throw new OracleError(`${path} exists`);
   }
@@ -62,11 +72,11 @@ export async function makeBenchDatabase(
     const server = await startEtcd('3.6', {
       dataDir,
       unsafeNoFsync: true,
-      args: [`--quota-backend-bytes=${8 * 1024 ** 3}`],
+      args: [`--quota-backend-bytes=${16 * 1024 ** 3}`],
     });
     let report: BenchDatabaseReport;
     try {
-      report = await fill(server, targetPath, sizeBytes, seed);
+      report = await fill(server, targetPath, { sizeBytes, seed, shape });
     } finally {
       await server.stop();
     }
@@ -80,16 +90,21 @@ export async function makeBenchDatabase(
 async function fill(
   server: EtcdServer,
   targetPath: string,
-  sizeBytes: number,
-  seed: number,
+  { sizeBytes, seed, shape }: Required<Omit<BenchDatabaseOptions, 'keepDataDir'>>,
 ): Promise<BenchDatabaseReport> {
-  const revisions = Math.max(100, Math.round(sizeBytes / FILE_BYTES_PER_REVISION));
-  const keys = Math.round(revisions / REVISIONS_PER_KEY);
+  const isMany = shape === 'many';
+  const revisions = Math.max(
+    100,
+    Math.round(sizeBytes / (isMany ? FILE_BYTES_PER_SMALL_RECORD : FILE_BYTES_PER_REVISION)),
+  );
+  const keys = Math.round(revisions / (isMany ? SMALL_RECORDS_PER_KEY : REVISIONS_PER_KEY));
   const start = Date.now();
-  const load = await runLoad(server, { kind: 'bench', revisions, keys, seed });
+  const load = isMany
+    ? { revision: await writeSmallRecords(server.endpoint, { recordCount: revisions, keyCount: keys, seed }) }
+    : await runLoad(server, { kind: 'bench', revisions, keys, seed });
   const loaded = Date.now();
-  const compactRevision = Math.round(load.revision * COMPACTED_SHARE);
-  await compactPhysically(server, compactRevision);
+  const compactRevision = shape === 'compacted' ? Math.round(load.revision * COMPACTED_SHARE) : 0;
+  if (compactRevision > 0) await compactPhysically(server, compactRevision);
   const used = await settledUse(server);
   const compacted = Date.now();
   await snapshotSave(server, targetPath);
