@@ -197,6 +197,8 @@ async function addFolder(
   if (expected !== undefined && isLost && !walk.isExcluded(expected))
     list.backups.push({ path: childOf(folder.path, expected), modifiedMs: newestTimeOf(folder.entries) });
 
+  list.backups.push(...backupsLostBesideCompanions(folder, walk));
+
   while (directories.length > 0) {
     const batch = directories.splice(0, LISTINGS_AT_ONCE);
     const paths = batch.map(({ name }) => childOf(folder.path, name));
@@ -217,6 +219,18 @@ async function addFolder(
   if (isGardenerFolder(parents.at(-1) ?? '')) return parts;
   list.backups.push(...gardenerBackups(folder.path, parts, walk.options));
   return [];
+}
+
+/** Returns the backups that are absent although their companions exist, as after a job that has failed halfway. */
+function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: Walk): ListedBackup[] {
+  return entries.flatMap(({ name, modifiedMs }) => {
+    const expected = isExcluded(name) ? undefined : layoutOfCompanion(name)?.backupOfCompanion?.(name);
+    const isLost =
+      expected !== undefined &&
+      !isExcluded(expected) &&
+      entries.every((one) => !one.name.startsWith(expected));
+    return isLost ? { path: childOf(path, expected), modifiedMs } : [];
+  });
 }
 
 /** Returns the backup that a layout has put into a copy of a data directory. */

@@ -7,7 +7,7 @@
  * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
  */
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
-import { isDirectory, isFile, isThere } from '../bytes/disk/directory.ts';
+import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
@@ -110,6 +110,7 @@ function originOfFile(
   context: Context,
 ): ScratchOrigin | undefined {
   assertNotDelta(operand, options);
+  noteLaterDeltas(operand, context);
   const archive = packedPathOf(object?.url ?? operand, { ...options, sizeBytes: object?.sizeBytes }, context);
   return (
     archive && {
@@ -163,6 +164,16 @@ function assertNotDelta(operand: string, { isCommand }: InputOptions): void {
     hint: `pass the folder: ${pathArgument(dirname(operand))}`,
     affects: 'path',
   });
+}
+
+function noteLaterDeltas(operand: string, { notice }: Context): void {
+  const own = parseGardenerName(basename(operand));
+  if (!own || !isFile(operand)) return;
+  const later = listNames(dirname(operand))
+    .flatMap((name) => parseGardenerName(name) ?? [])
+    .filter(({ timeMs }) => timeMs > own.timeMs);
+  if (later.length > 0 && later.every(({ isFull }) => !isFull))
+    notice?.(`the deltas beside ${operand} have later writes; to include them, pass ${dirname(operand)}`);
 }
 
 function severalBackups(url: string): ToolError {

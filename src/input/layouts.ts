@@ -9,6 +9,8 @@ export interface BackupLayout {
   backup?: RegExp;
   /** Names of the files beside a backup that hold no keys. */
   companion?: RegExp;
+  /** Returns the name of the backup that the writer makes together with a companion. */
+  backupOfCompanion?: (name: string) => string;
   /** Path of the backup in the writer's archive. */
   entry?: RegExp;
   /** Set if the writer keeps its backups in subfolders. */
@@ -49,6 +51,7 @@ const LAYOUTS: readonly BackupLayout[] = [
     writer: 'OpenShift',
     backup: /\/snapshot_\d{4}-\d\d-\d\d_\d{6}(?:__POSSIBLY_DIRTY__)?\.db$/,
     companion: /^static_kuberesources_.+\.tar\.gz$/,
+    backupOfCompanion: (name) => name.replace(/^static_kuberesources(.+)\.tar\.gz$/, 'snapshot$1.db'),
   },
   {
     writer: 'Kubespray',

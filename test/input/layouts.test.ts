@@ -84,6 +84,14 @@ for (const writer of ['kOps', 'Kubespray']) {
   });
 }
 
+test('fails for a companion of OpenShift that lacks its backup', async (t) => {
+  const lost = await LAYOUTS['OpenShift']!(BACKUP, 2);
+  const folder = writeFiles(scratch(t), { ...lost, ...(await LAYOUTS['OpenShift']!(BACKUP, 1)) });
+  rmSync(join(folder, Object.keys(lost)[0]!));
+  const { counts } = await verifyAll([folder]);
+  assert.deepEqual([counts.missing, counts.good], [1, 1]);
+});
+
 test('skips companions among the files that a shell has expanded', async (t) => {
   const files = await LAYOUTS['OpenShift']!(BACKUP, 1);
   const folder = writeFiles(scratch(t), files);

@@ -217,6 +217,7 @@ class Merge {
       ...this.#wentBack(file, history),
       ...this.#lostRestore(file),
     ];
+    if (losses.length > 0) this.#noteOlderDelta(file, revision);
     const isByTime = this.#limit.timeMs < Infinity;
     if (isByTime) this.#notePoint(revision);
     if (revision === baseRevision && losses.length === 0) return { path: database.path, findings };
@@ -249,6 +250,18 @@ class Merge {
     return { path: output, findings };
   }
 
+  /** Names a delta that would continue the result, but that only the operator can know to be of the same history. */
+  #noteOlderDelta(full: GardenerFile, revision: number): void {
+    const delta = this.#files.deltas.findLast(
+      (one) => one.timeMs < full.timeMs && one.firstRevision <= revision + 1 && revision < one.revision,
+    );
+    if (!delta) return;
+    const reason = `${delta.path} has revision ${revision + 1}, but is older than ${full.name}, so it is not used`;
+    this.#context.notice?.(
+      `${reason}; if there was no restore between them, move ${full.name} out of the folder`,
+    );
+  }
+
   /** Applies the deltas up to the limit or the first gap. Another delta can stand in for a damaged one. */
   async #applyDeltas(full: GardenerFile, history: DeltaHistory): Promise<void> {
     const { checksAllDeltas, until } = this.#job;
@@ -278,6 +291,8 @@ class Merge {
       try {
         for await (const events of this.#read(delta, report)) if (isNeeded) this.#add(events, history, delta);
       } catch (error) {
+        // gardener removes old deltas at any time.
+        if (!isNeeded && error instanceof ToolError && error.code === 'io.not-found') continue;
         if (!(error instanceof CorruptError)) throw error;
         report(findingOf(error));
         if (error.code === 'delta.conflict') conflicting.push(delta);

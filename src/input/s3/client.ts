@@ -222,6 +222,7 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
     'a credential has an invalid character',
     'remove the line break at its end',
   ],
+  [/^ENOENT$/, 'io.permission', 'a file with credentials is missing', 'check AWS_WEB_IDENTITY_TOKEN_FILE'],
   [/^ProxyRefused$/, 's3.failed', 'the proxy has not opened a tunnel', 'check HTTPS_PROXY and NO_PROXY'],
   [/CERT|SIGNATURE$/, 's3.failed', 'the certificate of the server is not trusted', 'set AWS_CA_BUNDLE'],
   [/^(?:ECONNRESET|EPIPE)$/, 's3.failed', 'the connection was closed', ENDPOINT_HINT],

@@ -5,7 +5,8 @@ import { isDirectory, listNames } from '../../bytes/disk/directory.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { isTemporaryName, withFinalNames } from '../../bytes/disk/temporary-name.ts';
-import { ToolError, UsageError } from '../../errors.ts';
+import { argument } from '../../bytes/text/shell.ts';
+import { type ErrorCode, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { childOf } from '../../input/folder-entry.ts';
 import { isS3Url } from '../../input/s3/url.ts';
@@ -14,6 +15,7 @@ import { NAME_START } from './name.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
+const UNREAD_CODES: readonly ErrorCode[] = ['s3.failed', 'io.permission'];
 
 /** Reads a stored file, and throws unless it is the one that was sent. */
 export type StoredCheck = (chunks: AsyncIterable<Uint8Array>) => Promise<void>;
@@ -26,7 +28,7 @@ export interface Leftover {
 }
 
 export interface BackupDestination {
-  /** Stores and checks a file. It appears under its name only as a whole, and does not stay if the check fails. */
+  /** Stores and checks a file. It appears under its name only as a whole, and does not stay if it differs. */
   store(name: string, content: Extent, check: StoredCheck): Promise<void>;
   /** Removes a file. A missing one is not an error, because another job may have removed it. */
   remove(name: string): Promise<void>;
@@ -97,8 +99,10 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
   return {
     async store(name, content, check) {
       const url = childOf(prefix, name);
+      let isStored = false;
       try {
         await writeObject(url, content, context);
+        isStored = true;
         await check(readObject(url, context, content.size)).catch((error: unknown) => {
           if (!(error instanceof ToolError) || error.code !== 'io.not-found') throw error;
           throw new ToolError('s3.changed', `${url} was removed before it could be read back`, {
@@ -106,6 +110,12 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
           });
         });
       } catch (error) {
+        // A failed download says nothing about the object, which may be the only new backup.
+        if (isStored && error instanceof ToolError && UNREAD_CODES.includes(error.code))
+          throw new ToolError(error.code, `the backup is stored, but was not read back: ${error.message}`, {
+            hint: `etcdkit verify ${argument(url)}`,
+            cause: error,
+          });
         // The name is this job's own. A failed request can still have created the object.
         if ((await discard(url)) || !(error instanceof ToolError)) throw error;
         const message = `${error.message}; ${url} may be left behind unchecked, because it cannot be removed`;
