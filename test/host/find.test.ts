@@ -38,6 +38,15 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
     ['kubeadm', 'cp1', '/mnt/restored/sub'],
   ],
   [
+    'a unit with a wrapper, a state directory and a pattern of files',
+    {
+      [UNIT]:
+        '[Service]\nStateDirectory=db\nEnvironmentFile=/etc/etcd/*.conf\nExecStart=/usr/bin/ionice -c2 /usr/bin/etcd --data-dir ${STATE_DIRECTORY}\n',
+      'etc/etcd/a.conf': 'ETCD_NAME=db2\n',
+    },
+    ['systemd', 'db2', '/var/lib/db'],
+  ],
+  [
     'the unit of Debian',
     { [UNIT]: UNIT_TEXT, 'etc/hostname': 'db1\n' },
     ['systemd', 'db1', '/var/lib/etcd/default'],

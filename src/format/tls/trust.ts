@@ -3,10 +3,16 @@ import { X509Certificate } from 'node:crypto';
 import { isForHost } from './names.ts';
 
 /**
- * OpenSSL's codes for faults that Go ignores: a certificate with the subject of its CA and no key id, and one whose key
- * usage, Netscape type or `anyExtendedKeyUsage` does not name a server.
+ * OpenSSL's codes for faults that Go ignores. Go tries every CA with the name of the issuer, whatever the key ids are,
+ * even if the certificate has that name itself. It also ignores the key usage and the Netscape type.
  */
-const IGNORED_BY_GO = ['DEPTH_ZERO_SELF_SIGNED_CERT', 'INVALID_PURPOSE'];
+const IGNORED_BY_GO = [
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+  'CERT_SIGNATURE_FAILURE',
+  'INVALID_PURPOSE',
+];
 /** OIDs of `serverAuth` and `anyExtendedKeyUsage`. */
 const SERVER_USAGES = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
 /** DER of the OID of `nameConstraints`, which this check does not evaluate. */

@@ -294,7 +294,7 @@ async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMet
     id: status.header?.memberId,
     hasLeader: status.leader !== 0n,
     commitIndex: status.raftIndex,
-    revision: Number(status.header?.revision ?? 0),
+    revision: status.header?.revision ?? 0,
     sizeBytes: status.dbSize,
     quotaBytes: Number(status.dbSizeQuota),
     compactRevision: 0,

@@ -12,6 +12,8 @@ import { apiServerOf } from './static-pod.ts';
 const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
   (at) => `${at}/systemd/system`,
 );
+/** Programs that run their arguments with another priority or on other cores. */
+const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
 const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+/gs;
 const ASSIGNMENT = /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\n\\]|\\.)*)/gms;
 
@@ -47,19 +49,33 @@ function readUnit(root: Root, name: string): Host | undefined {
   const paths = filesOf(root, name);
   const directives = directivesOf(root, name, paths);
   const last = (key: string): string | undefined => directives.get(key)?.at(-1);
-  const environment = Object.fromEntries(
-    (directives.get('Environment') ?? []).flatMap(wordsOf).map((word) => word.split(/=(.*)/s, 2)),
-  ) as Record<string, string>;
+  // systemd copies each credential to a directory that exists only while the unit runs.
+  const credentials = new Map(
+    (directives.get('LoadCredential') ?? []).map((one) => one.split(/:(.*)/, 2) as [string, string]),
+  );
+  const withCredentials = (text: string): string =>
+    text.replaceAll(
+      /(?:%d|\$\{CREDENTIALS_DIRECTORY\})\/([\w.-]+)/g,
+      (whole, id: string) => credentials.get(id) ?? whole,
+    );
+  const [stateDirectory] = wordsOf(last('StateDirectory') ?? '');
+  const environment = Object.fromEntries([
+    ...(stateDirectory === undefined ? [] : [['STATE_DIRECTORY', `/var/lib/${stateDirectory}`]]),
+    ...(directives.get('Environment') ?? [])
+      .map(withCredentials)
+      .flatMap(wordsOf)
+      .map((word) => word.split(/=(.*)/s, 2)),
+  ]) as Record<string, string>;
   const errors: string[] = [];
   const files: Service['files'] = paths.map((path) => ({ path, stoppedPath: path, form: 'unit' }));
-  for (const listed of directives.get('EnvironmentFile') ?? []) {
+  for (const listed of (directives.get('EnvironmentFile') ?? []).flatMap((one) => expandGlob(root, one))) {
     const path = root.resolve(listed.replace(/^-/, ''));
     const text = root.read(path);
     if (text === undefined && !listed.startsWith('-')) errors.push(`the EnvironmentFile ${path} is missing`);
     if (text !== undefined) files.push({ path, stoppedPath: path, form: 'variables' });
     for (const [, key, value] of (text ?? '').matchAll(ASSIGNMENT)) environment[key!] = valueOf(value!);
   }
-  const [program, ...args] = commandOf(last('ExecStart') ?? '', environment);
+  const [program, ...args] = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
   if (program === undefined || !startsMember(args)) return undefined;
 
   const view = { root, workingDirectory: last('WorkingDirectory')?.replace(/^-/, '') ?? '/', mounts: [] };
@@ -68,6 +84,7 @@ function readUnit(root: Root, name: string): Host | undefined {
     .map((part) => environment[`ETCDCTL_${part}`])
     .map((path) => path && localPathIn(view, path));
   const groups = (directives.get('SupplementaryGroups') ?? []).flatMap(wordsOf);
+  const bypassesModes = /CAP_DAC_/.test(directives.get('AmbientCapabilities')?.join() ?? '');
   const unit = argument(name.replace(/\.service$/, ''));
   return {
     kind: 'systemd',
@@ -76,7 +93,10 @@ function readUnit(root: Root, name: string): Host | undefined {
     settings: { ...settings, errors: [...errors, ...settings.errors] },
     view,
     version: { program },
-    account: last('User') === undefined ? undefined : root.account(last('User')!, last('Group'), groups),
+    account:
+      last('User') === undefined || bypassesModes
+        ? undefined
+        : root.account(last('User')!, last('Group'), groups),
     clients: [
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
       ...(apiServerOf(root)?.clients ?? []),
@@ -84,6 +104,17 @@ function readUnit(root: Root, name: string): Host | undefined {
     service: { stop: [`systemctl stop ${unit}`], start: [`systemctl start ${unit}`], files },
     log: { unit: name.replace(/\.service$/, '') },
   };
+}
+
+/** Expands a `*` in the name of an EnvironmentFile. */
+function expandGlob(root: Root, listed: string): string[] {
+  const [start, end] = basename(listed).split('*') as [string, string?];
+  if (end === undefined) return [listed];
+  const directory = posix.dirname(listed.replace(/^-/, ''));
+  const names = root
+    .list(directory)
+    .filter((name) => name.startsWith(start) && name.endsWith(end) && !name.startsWith('.'));
+  return names.sort().map((name) => `${directory}/${name}`);
 }
 
 /** Returns the unit file and its drop-ins, in the order in which they apply. A masked unit has none. */
@@ -154,7 +185,8 @@ function commandOf(line: string, environment: Readonly<Record<string, string>>):
   });
   const isShell = /^(?:ba)?sh$/.test(basename(words[0] ?? '')) && words[1] === '-c';
   const command = isShell ? wordsOf(words[2] ?? '') : words;
-  // Only a shell can put words before the program. The arguments of others, such as docker, are not those of etcd.
-  const at = command.findIndex((word, index) => (isShell || index === 0) && isEtcdProgram(word));
+  // The arguments of other programs, such as docker, are not those of etcd.
+  const isWrapped = isShell || WRAPPERS.includes(basename(words[0] ?? ''));
+  const at = command.findIndex((word, index) => (isWrapped || index === 0) && isEtcdProgram(word));
   return at < 0 ? [] : command.slice(at);
 }

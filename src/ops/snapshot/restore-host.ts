@@ -42,6 +42,8 @@ export async function prepareHost(
   if (kind !== undefined) {
     const { planHandover } = await import('./handover.ts');
     const isRewritten = options.until !== undefined || options.targetVersion !== undefined;
+    if (options.bump)
+      context.notice?.(`--bump-revision has no effect, because ${kind} restores the backup itself`);
     throw await planHandover(path, { kind, root, environment, isRewritten }, context);
   }
   const [host] = hosts;

@@ -83,7 +83,9 @@ export const checkAddresses: HostCheck = (facts) => {
 function endSteps({ pid, description, isMember }: Holder, facts: HostFacts): RemedyStep[] {
   if (pid === undefined) return [step('Run etcdkit doctor as root to see that process, and stop it.')];
   const end = isMember
-    ? step(`${description} is another etcd. Find out what it serves before you stop it.`)
+    ? step(
+        `${description} is an etcd with other settings, perhaps this member before a change. Find out what it serves before you stop it.`,
+      )
     : step(`Stop ${description}, or the service that runs it`, `kill ${pid}`);
   return [end, ...restartSteps(facts)];
 }

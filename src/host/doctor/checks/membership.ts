@@ -2,6 +2,7 @@
 import { dirname } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { recoverCommand } from '../../../check/advice.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
 import { addressOf } from '../../../format/urls.ts';
 import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
@@ -152,6 +153,8 @@ export const checkRemoval: HostCheck = (facts) => {
 
 export const checkWipedData: HostCheck = (facts) => {
   const { data, host } = facts;
+  // That etcd may be this member, which still runs on the data directory of its earlier settings.
+  if (facts.machine?.portHolders.some(({ isMember }) => isMember)) return undefined;
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
   if (!cluster) return withoutPeers(facts);
@@ -348,7 +351,9 @@ export const checkQuorum: HostCheck = (facts) => {
       step(
         `Run etcdkit doctor on the ${absent.length > 1 ? 'hosts' : 'host'} of ${absent.map(({ member }) => nameOfMember(member)).join(' and ')}. If etcd is healthy there, check the network and the firewall.`,
       ),
-      step('Only if those members are lost for good, follow docs/recovery/quorum-lost.md.'),
+      step(
+        `Only if those members are lost for good: stop etcd, run ${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} -o rescued.db, and restore all members from that, as in docs/recovery/quorum-lost.md.`,
+      ),
     ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.

@@ -10,19 +10,27 @@ import { isRancher } from '../../host.ts';
 import { initialMembersOf, settingList } from '../../settings/launch.ts';
 import { knownMembersOf, ownIdOf, ownNameOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { type RemedyStep, restartSteps, step } from '../remedies.ts';
+import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const WARNING_DAYS = 30;
 
 /** The names of kubeadm for its certificates, by the names of their files. */
-const KUBEADM_NAMES: Readonly<Record<string, string>> = {
-  'server.crt': 'etcd-server',
-  'peer.crt': 'etcd-peer',
-  'healthcheck-client.crt': 'etcd-healthcheck-client',
-  'apiserver-etcd-client.crt': 'apiserver-etcd-client',
+/** The name of each pair's files in kubeadm, and its name in kubeadm's commands. */
+const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, name: string]>> = {
+  server: ['server', 'etcd-server'],
+  peer: ['peer', 'etcd-peer'],
+  'peer client': ['peer', 'etcd-peer'],
+  operator: ['healthcheck-client', 'etcd-healthcheck-client'],
+  'API server': ['apiserver-etcd-client', 'apiserver-etcd-client'],
 };
+
+/** Returns whether kubeadm writes both files of the pair. Any other file may belong to another program. */
+function isOfKubeadm({ role, path, keyPath }: PairFile): boolean {
+  const [file] = KUBEADM_PAIRS[role];
+  return basename(path) === `${file}.crt` && keyPath === path.replace(/crt$/, 'key');
+}
 
 const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
 
@@ -63,8 +71,18 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
         ...service!.start,
       ),
     ];
-  const names = unique.map(({ path }) => KUBEADM_NAMES[basename(path)]);
-  if (kind !== 'kubeadm' || names.includes(undefined)) {
+  const names = unique.map(({ role }) => KUBEADM_PAIRS[role][1]);
+  const foreign = kind === 'kubeadm' ? pairs.find((pair) => !isOfKubeadm(pair)) : undefined;
+  if (foreign) {
+    const [file] = KUBEADM_PAIRS[foreign.role];
+    const place = foreign.role === 'API server' ? 'kube-apiserver.yaml' : settingsPlace(facts.host);
+    return [
+      step(
+        `${place} names ${foreign.path} with the key ${foreign.keyPath}, where kubeadm has ${file}.crt and ${file}.key. Correct those flags. Only if they are intended, issue that pair again from the CA of etcd.`,
+      ),
+    ];
+  }
+  if (kind !== 'kubeadm') {
     const files = unique.map(({ path }) => path).join(' and ');
     return [
       step(`Issue ${files} again from the CA of the cluster. A running etcd loads the new files by itself.`),
@@ -271,27 +289,26 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
     : [...ofClients, ...unsigned(outgoing, outgoing), ...(rejected.length > 0 ? usage : []), ...rejected];
 }
 
-/** Returns the path of the CAs for clients, if the API server's certificate fits its own CA file, but none fits that one. */
-function unrelatedClientCa({ pairs, nowMs }: HostFacts): string | undefined {
+/** Returns the step for a CA file that fits neither the server nor the API server, while the other one's file fits. */
+function wrongCaFileStep({ pairs, nowMs }: HostFacts): RemedyStep | undefined {
   const [server, api] = (['server', 'API server'] as const).map((role) =>
     pairs.find((pair) => pair.role === role),
   );
   if (!server?.authorities || !api?.authorities) return undefined;
   const signs = (judge: PairFile, pair: PairFile): boolean =>
     chainTo(pair.certificates, judge.authorities!.certificates, nowMs) !== undefined;
-  return signs(api, api) && !signs(server, api) && !signs(server, server)
-    ? server.authorities.path
+  if (signs(api, api) && !signs(server, api) && !signs(server, server))
+    return step(
+      `${server.authorities.path} signs neither the server nor its clients. Correct that file or trusted-ca-file, and restart etcd.`,
+    );
+  return signs(server, server) && signs(server, api) && !signs(api, server)
+    ? step(`${api.authorities.path} is not the CA of etcd. Correct --etcd-cafile in kube-apiserver.yaml.`)
     : undefined;
 }
 
 function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep[] {
-  const unrelated = unrelatedClientCa(facts);
-  if (unrelated !== undefined)
-    return [
-      step(
-        `${unrelated} signs neither the server nor its clients. Correct that file or trusted-ca-file, and restart etcd.`,
-      ),
-    ];
+  const correction = wrongCaFileStep(facts);
+  if (correction) return [correction];
   if (found.every(({ isRejection }) => isRejection))
     return [
       step(

@@ -67,7 +67,7 @@ export function choiceWarnings(choices: Choices, bump: Bump | undefined): string
   const warnings = (bump?.old ?? [])
     .filter(({ isLowerBound }) => isLowerBound)
     .map(({ path, isOutdated }) => {
-      const reason = isOutdated ? 'does not continue the backup' : 'is damaged';
+      const reason = isOutdated ? 'does not continue the backup' : 'is damaged or incomplete,';
       return `${path} ${reason} and can hide earlier bumps, so the revision comes from the clock`;
     });
   if (choices.lacksToken)
