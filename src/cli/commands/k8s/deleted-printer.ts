@@ -38,8 +38,8 @@ export function deletedText(
     names.length === 0
       ? ''
       : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${names.join(', ')}`;
-  const isUndated = newestMs === undefined && sinceMs !== undefined;
-  const when = isUndated ? ' at an unknown time, since no object has a date' : since;
+  // Without a later dated write, a deletion can have any later time.
+  const when = (newestMs ?? 0) < (sinceMs ?? 0) ? `, perhaps${since}` : since;
   const rows = incidents.flatMap((incident) => rowsOf(incident, isVerbose));
   const table = new Columns(rows);
   return [
@@ -59,7 +59,12 @@ function rowsOf({ namespace = '<none>', objects }: Incident, isVerbose: boolean)
     { column: 'time', value: timeText(first!) },
     { column: 'namespace', value: namespace },
     { column: 'kind', value: first!.kind },
-    { column: 'name', value: first!.name + (more.length > 0 ? ` and ${more.length} more` : '') },
+    {
+      column: 'name',
+      value:
+        first!.name +
+        (more.length > 0 ? ` and ${more.length} more` : first!.existsAgain ? ' (exists again)' : ''),
+    },
   ]);
 }
 
@@ -92,14 +97,23 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
   const isBasic = ({ isWholeNamespace, namespace }: Incident): boolean =>
     isWholeNamespace || namespace === undefined;
   const others = restorable.filter((one) => !isBasic(one));
-  const shown = [...restorable.filter(isBasic), ...(isVerbose ? others : others.slice(-SHOWN_COMMANDS))];
+  // An uninstall deletes objects just before their namespace, and the command for the namespace lacks them.
+  const shown = [
+    ...restorable.filter(isBasic),
+    ...others.filter(
+      ({ namespace }, at) =>
+        isVerbose ||
+        at >= others.length - SHOWN_COMMANDS ||
+        restorable.some((one) => one.isWholeNamespace && one.namespace === namespace),
+    ),
+  ];
   const lines = shown.map(({ namespace, isWholeNamespace, objects, isCompacted, command }) => {
     const place = namespace === undefined ? 'outside of namespaces' : `in ${namespace}`;
     const what = isWholeNamespace
       ? `the namespace ${namespace}`
       : `what was deleted ${place} since ${timeText(objects[0]!)}`;
     const wait =
-      isWholeNamespace && objects[0]!.isPending
+      isWholeNamespace && objects[0]!.endRevision === undefined
         ? 'It is still terminating: apply the manifests once it is gone'
         : undefined;
     return (

@@ -4,7 +4,7 @@
  * A first pass finds the keys that have a tombstone. A second one decodes only their records and those of the leases,
  * which serve as the clock. Memory grows with the number of deleted objects since the last compaction.
  */
-import { latin1 } from '../../../bytes/memory/order.ts';
+import { latin1, partitionPoint } from '../../../bytes/memory/order.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { parseRegistryKey, type RegistryKey } from '../../../format/kube/registry.ts';
@@ -40,8 +40,8 @@ export interface DeletedObject {
   timeMs: number | undefined;
   /** Whether the object holds the time of the request. Otherwise the time is that of a write nearby. */
   isTimeExact: boolean;
-  /** Whether the object still exists, because a finalizer delays its deletion. */
-  isPending: boolean;
+  /** Revision at which the object was removed. Undefined while a finalizer delays that. */
+  endRevision: number | undefined;
   /** Whether the object was created again. */
   existsAgain: boolean;
   /** Whether the cluster creates the object by itself, like the pod of a deployment. */
@@ -77,11 +77,6 @@ export interface DeletedReport {
   registryPrefix: string;
 }
 
-interface Found extends DeletedObject {
-  /** Revision of the tombstone. Infinity while a finalizer delays it. */
-  endRevision: number;
-}
-
 /** Reads the deletions since the last compaction. Throws `kube.registry` and `kube.kind` like the other listings. */
 export function findIncidents(
   path: string,
@@ -92,12 +87,12 @@ export function findIncidents(
     const { state } = objects;
     const { found, clock } = await readDeletions(objects, options, new Pacer({ signal: context.signal }));
     const firstAfter = (revision: number): DatedRevision | undefined =>
-      clock.find((one) => one.revision > revision);
-    const isRecent = ({ objects: list }: Incident): boolean => {
-      const { timeMs, isTimeExact, revision } = list.at(-1)!;
-      const latestMs = isTimeExact ? timeMs : firstAfter(revision)?.timeMs;
-      return (latestMs ?? Infinity) >= (options.sinceMs ?? 0);
-    };
+      clock[partitionPoint(clock, (one) => one.revision <= revision)];
+    // A finalizer can delay the removal for hours after the request.
+    const latestOf = ({ timeMs, isTimeExact, revision, endRevision }: DeletedObject): number | undefined =>
+      endRevision === undefined && isTimeExact ? timeMs : firstAfter(endRevision ?? revision)?.timeMs;
+    const isRecent = ({ objects: list }: Incident): boolean =>
+      list.some((one) => (latestOf(one) ?? Infinity) >= (options.sinceMs ?? 0));
     const { compactRevision, isLive } = state;
     const input = `${pathArgument(state.path)}${context.inputFlags ?? ''}`;
     const incidents = groupIncidents(found).map((group): Incident => {
@@ -105,7 +100,9 @@ export function findIncidents(
       const first = (group.isWholeNamespace ? undefined : needed[0]) ?? group.objects[0]!;
       const isCompacted = needed.some((one) => one.revision <= compactRevision);
       const incident = { ...group, revision: Math.max(first.revision - 1, compactRevision), isCompacted };
-      const isReadable = needed.some((one) => one.revision > compactRevision || one.isPending);
+      const isReadable = needed.some(
+        (one) => one.revision > compactRevision || one.endRevision === undefined,
+      );
       return { ...incident, command: isReadable ? extractCommand(incident, input, options) : undefined };
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
@@ -125,7 +122,7 @@ async function readDeletions(
   objects: KubeObjects,
   { kind }: DeletedOptions,
   pacer: Pacer,
-): Promise<{ found: Found[]; clock: DatedRevision[] }> {
+): Promise<{ found: DeletedObject[]; clock: DatedRevision[] }> {
   const { rows } = objects.state;
   // The key directory has reported the malformed records.
   const scan = { pacer, report: () => {} };
@@ -145,9 +142,9 @@ async function readDeletions(
   });
 
   const clock: DatedRevision[] = [];
-  const found: Found[] = [];
-  const lives = new Map<string, { request?: Found | undefined; isGenerated: boolean }>();
-  const ended = new Map<string, Found[]>();
+  const found: DeletedObject[] = [];
+  const lives = new Map<string, { request?: DeletedObject | undefined; isGenerated: boolean }>();
+  const ended = new Map<string, DeletedObject[]>();
   await eachRecord(rows, scan, (record, { value }) => {
     const key = latin1(value, record.keyStart, record.keyEnd);
     const place = watched.get(key);
@@ -167,8 +164,7 @@ async function readDeletions(
         ...describePlace(place),
         ...time,
         revision: record.main,
-        endRevision: Infinity,
-        isPending: true,
+        endRevision: undefined,
         existsAgain: false,
         isGenerated: life.isGenerated,
       };
@@ -180,7 +176,6 @@ async function readDeletions(
       return;
     }
     life.request!.endRevision = record.main;
-    life.request!.isPending = false;
     ended.set(key, [...(ended.get(key) ?? []), life.request!]);
     for (const one of ended.get(key)!) one.existsAgain = false;
     lives.delete(key);
@@ -201,12 +196,12 @@ function describePlace({
 
 type Group = Pick<Incident, 'namespace' | 'isWholeNamespace' | 'objects'>;
 
-function groupIncidents(found: readonly Found[]): Group[] {
+function groupIncidents(found: readonly DeletedObject[]): Group[] {
   const groups: Group[] = [];
   const open = new Map<string | undefined, { group: Group; endRevision: number }>();
-  const isNamespace = ({ kind }: Found): number => Number(kind === 'Namespace');
+  const isNamespace = ({ kind }: DeletedObject): number => Number(kind === 'Namespace');
   const ordered = found.toSorted((a, b) => a.revision - b.revision || isNamespace(b) - isNamespace(a));
-  for (const { endRevision, ...object } of ordered) {
+  for (const object of ordered) {
     const isWholeNamespace = object.kind === 'Namespace';
     const namespace = isWholeNamespace ? object.name : object.namespace;
     const last = open.get(namespace);
@@ -218,7 +213,7 @@ function groupIncidents(found: readonly Found[]): Group[] {
     else {
       const group = { namespace, isWholeNamespace, objects: [object] };
       groups.push(group);
-      open.set(namespace, { group, endRevision });
+      open.set(namespace, { group, endRevision: object.endRevision ?? Infinity });
     }
   }
   return groups;

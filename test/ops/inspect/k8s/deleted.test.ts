@@ -101,3 +101,12 @@ test('lists a deletion after the last dated write for any --since', async (t) =>
   const incidents = await incidentsOf(t, [mapAt(2, 'a', 0), mapDeletedAt(3, 'a')], Date.parse(timeAt(50)));
   assert.deepEqual(namesOf(incidents), [['a']]);
 });
+
+test('dates a deletion that a finalizer has delayed by its removal', async (t) => {
+  const held = objectAt(2, 'configmaps/shop/a', 'ConfigMap', {
+    namespace: 'shop',
+    deletionTimestamp: timeAt(1),
+  });
+  const records = [held, mapAt(3, 'b', 40), mapDeletedAt(4, 'a'), mapAt(5, 'c', 41)];
+  assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(30)))), [['a']]);
+});
