@@ -1,6 +1,7 @@
 /** The options that many functions share, and their conversion for the operations. */
 import { prefixEnd } from '../bytes/memory/order.ts';
 import { parseDuration } from '../bytes/text/duration.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import { userOf } from '../client/user.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { CorruptError, type Finding, type FindingSink, UsageError } from '../errors.ts';
@@ -84,6 +85,7 @@ export const lockTimeoutOf = ({ timeout }: CommonOptions): number =>
 
 export function contextOf({ identity, timeout }: CommonOptions, given: CallContext): Context {
   const { log, ...rest } = given;
+  new Pacer({ signal: given.signal }).check();
   const access = {
     identities: listOf(identity).flatMap(readIdentities),
     networkTimeoutMs: millisecondsOf(timeout),

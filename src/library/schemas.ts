@@ -4,6 +4,7 @@
  */
 import { LAYERS } from '../check/report.ts';
 import { UsageError } from '../errors.ts';
+import { assertOutputName } from '../ops/output-name.ts';
 
 interface Rule {
   /** The accepted values, for a message. */
@@ -40,6 +41,14 @@ const DATE: Rule = {
 const TEXTS = either(TEXT, listWith(TEXT, 0));
 const DURATION = either(ofType('number', 'milliseconds'), TEXT);
 const POINT = either(COUNT, TEXT, DATE);
+/** A name such as `x.age` promises a format that these outputs do not have. */
+const PLAIN_OUTPUT: Rule = {
+  what: 'a path',
+  accepts(value) {
+    if (typeof value === 'string') assertOutputName(value, 'plain', 'this call');
+    return typeof value === 'string';
+  },
+};
 const LOGIN: Rule = {
   what: '{ user, password }',
   accepts: (value) => ['user', 'password'].every((name) => TEXT.accepts(Object(value)[name])),
@@ -82,9 +91,9 @@ export const SCHEMAS = {
   restoreSnapshot: {
     ...REPLAY,
     ...LENIENCY,
-    allMembers: TEXT,
-    dataDir: TEXT,
-    walDir: TEXT,
+    allMembers: PLAIN_OUTPUT,
+    dataDir: PLAIN_OUTPUT,
+    walDir: PLAIN_OUTPUT,
     name: TEXT,
     initialAdvertisePeerUrls: TEXT,
     initialCluster: TEXT,
@@ -101,8 +110,8 @@ export const SCHEMAS = {
   recover: {
     ...REPLAY,
     walDir: TEXT,
-    output: TEXT,
-    lost: TEXT,
+    output: PLAIN_OUTPUT,
+    lost: PLAIN_OUTPUT,
     exclude: TEXTS,
     newest: COUNT,
     ignoreClusterId: SWITCH,
@@ -122,11 +131,11 @@ export const SCHEMAS = {
     targetVersion: TEXT,
     exclude: TEXTS,
     etcd: TEXT,
-    output: TEXT,
+    output: PLAIN_OUTPUT,
     startTimeout: DURATION,
   },
   createBundle: { ...MEMBER, ...CONNECTION, output: TEXT, acceptDamage: SWITCH },
-  defragment: { ...COMMON, output: TEXT, inPlace: SWITCH, dryRun: SWITCH },
+  defragment: { ...COMMON, output: PLAIN_OUTPUT, inPlace: SWITCH, dryRun: SWITCH },
   editDatabase: {
     ...MEMBER,
     output: TEXT,
@@ -141,7 +150,7 @@ export const SCHEMAS = {
     dryRun: SWITCH,
   },
   migrate: { ...MEMBER, targetVersion: TEXT, fixClusterVersion: SWITCH, force: SWITCH, dryRun: SWITCH },
-  convert: { ...MEMBER, to: oneOf('bolt', 'level'), output: TEXT },
+  convert: { ...MEMBER, to: oneOf('bolt', 'level'), output: PLAIN_OUTPUT },
   restoreKeys: {
     ...MEMBER,
     ...AT_POINT,
@@ -150,7 +159,7 @@ export const SCHEMAS = {
     if: oneOf('absent', 'unchanged', 'any'),
     previewRev: COUNT,
     leases: oneOf('recreate', 'drop'),
-    record: TEXT,
+    record: PLAIN_OUTPUT,
     dryRun: SWITCH,
   },
   getKeys: { ...MEMBER, ...AT_POINT, ...DAMAGE, prefix: SWITCH },
@@ -158,7 +167,7 @@ export const SCHEMAS = {
   diffStates: { ...COMMON, ...DAMAGE, under: TEXT, until: POINT, ignoreLease: SWITCH },
   getObjects: OBJECTS,
   listDeletions: { ...KUBE, since: either(TEXT, DATE) },
-  extractObjects: { ...OBJECTS, output: TEXT, applyReady: SWITCH, deleted: SWITCH },
+  extractObjects: { ...OBJECTS, output: PLAIN_OUTPUT, applyReady: SWITCH, deleted: SWITCH },
   measureSpace: {
     ...COMMON,
     ...DAMAGE,

@@ -71,7 +71,8 @@ export async function withRecoveryPlan(
     const planned = await recoverOpened([input], {}, input.context);
     const isDefragEnough =
       !input.isUnpacked && report.findings.filter(isFreelistDamage).length === report.damageCount;
-    const hasPeers = (report.facts.members ?? 0) > 1;
+    // The damage can hide the members.
+    const hasPeers = report.facts.members !== 1;
     const alternative = isDefragEnough ? 'defrag' : hasPeers ? 'replace-member' : 'none';
     const plan = { revision: planned.revision, losses: describeLosses(planned), alternative } as const;
     return { ...report, next: { recover: { reason: 'planned', ...command, plan } } };

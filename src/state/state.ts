@@ -296,7 +296,11 @@ async function openState(
     until &&
     (await (
       await import('./until.ts')
-    ).resolveInMember(until, { rows: stored, revision: current, compactRevision, pacer }, base?.wal));
+    ).resolveInMember(
+      until,
+      { rows: stored, revision: current, compactRevision, pacer },
+      { wal: base?.wal, path: isLive ? 'STOPPED-MEMBER' : path },
+    ));
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`);
   const revision = point?.revision ?? asked;
   assertHeldRevision(revision, {

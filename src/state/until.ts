@@ -1,5 +1,6 @@
 /** Finds the revision that `--until` names. */
 import { showBytes } from '../bytes/memory/order.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { type EffectiveWal, type WalEntry } from '../member/effective-wal.ts';
@@ -54,18 +55,23 @@ export async function resolveUntil(until: Until, subject: UntilSubject): Promise
 export async function resolveInMember(
   until: Until,
   state: Pick<UntilSubject, 'rows' | 'revision' | 'compactRevision' | 'pacer'>,
-  wal: EffectiveWal | undefined,
+  { wal, path }: { wal: EffectiveWal | undefined; path: string },
 ): Promise<ResolvedUntil> {
   const stored = state.rows.get('meta', Buffer.from('consistent_index'));
   const index = stored ? indexOf(stored, 'consistent_index') : 0;
   const entries = (): Iterable<WalEntry> => wal?.entries({ after: 0, upTo: index }) ?? [];
   const isFromStart = wal !== undefined && wal.whyIncomplete === undefined;
   const point = await resolveUntil(until, { ...state, index, entries, isFromStart });
-  if (!isFromStart || point.revision >= state.compactRevision) return point;
+  if (point.revision >= state.compactRevision || !(isFromStart || 'timeMs' in until)) return point;
+  // The records that a compaction has left do not show which revision was current at a time.
+  const wanted = 'timeMs' in until ? timeText(until.timeMs) : point.revision;
+  const source = isFromStart
+    ? 'the WAL still holds it'
+    : 'to rebuild it from a WAL or an older backup, add those to';
   throw new ToolError(
     'mvcc.compacted',
-    `revision ${point.revision} was compacted: the oldest available is ${state.compactRevision}`,
-    { hint: `the WAL still holds it: etcdkit recover DATA-DIR --until ${point.revision} -o earlier.db` },
+    `${'timeMs' in until ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,
+    { hint: `${source}: etcdkit recover ${pathArgument(path)} --until ${wanted} -o earlier.db` },
   );
 }
 

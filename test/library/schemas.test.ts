@@ -38,7 +38,14 @@ test('rejects the calls that only JavaScript can make', async () => {
     ['measureSpace', BACKUP, { by: 'x' }],
   ];
   for (const [name, ...args] of calls) {
-    const call = library[name] as (...args: unknown[]) => Promise<unknown>;
+    const call = Reflect.get(library, name) as (...args: unknown[]) => Promise<unknown>;
     await assert.rejects(call(...args), { code: 'usage' }, JSON.stringify([name, args]));
   }
+});
+
+test('refuses a name whose format it does not write, and a call that is already aborted', async () => {
+  await assert.rejects(library.recover(BACKUP, { output: 'o.age' }), { code: 'usage.arguments' });
+  await assert.rejects(library.verifySnapshot(BACKUP, {}, { signal: AbortSignal.abort() }), {
+    code: 'interrupted',
+  });
 });

@@ -8,7 +8,7 @@ import { writeError } from '../output.ts';
 import { hintLines, wrapped } from './text.ts';
 
 /** Maximum number of findings printed for one code. The rest are only counted. */
-const SHOWN_FINDINGS = 3;
+const SHOWN_FINDINGS = 1;
 
 export class DamageReport {
   readonly #counts = new Map<ErrorCode, number>();

@@ -134,7 +134,10 @@ test('the command that a dry run prints protects every change since the review',
     old: 'backup',
     updated: 'later',
   });
-  assert.match(output, /skipped +3 keys.*\n.*created"\n.*deleted"\n.*updated"\nINCOMPLETE: 3 of 5 keys/);
+  assert.match(
+    output,
+    /skipped +3 keys.* "\d+\/created" "\d+\/deleted" "\d+\/updated"\nINCOMPLETE: 3 of 5 keys/,
+  );
 });
 
 test('does not create a key that the reviewed preview showed as kept', async () => {

@@ -12,9 +12,11 @@ import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
 
 /** People reuse their command line of etcdctl, which has these flags for every command. */
 const IGNORED_FLAGS: Flags = Object.fromEntries(
-  Object.entries({ ...CONNECTION_FLAGS, 'command-timeout': CONNECTION_FLAGS['dial-timeout'] }).map(
-    ([name, flag]) => [name, { ...flag, isHidden: true }],
-  ),
+  Object.entries({
+    ...CONNECTION_FLAGS,
+    'command-timeout': CONNECTION_FLAGS['dial-timeout'],
+    'insecure-transport': CONNECTION_FLAGS['insecure-skip-tls-verify'],
+  }).map(([name, flag]) => [name, { ...flag, isHidden: true }]),
 );
 
 export const status = defineCommand({
