@@ -94,7 +94,7 @@ export interface VerifyReport {
   path: string;
   kind: InputKind | 'unknown';
   verdict: Verdict;
-  /** Number of findings more severe than a note. */
+  /** Number of findings more severe than a note. This includes those that prevent a check, so read `verdict` first. */
   damageCount: number;
   layers: LayerReport[];
   /** The findings, up to a limit. The counts in `damageCount` and `layers` include findings beyond that limit. */

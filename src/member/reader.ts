@@ -53,7 +53,7 @@ function unreadable(error: CorruptError): CorruptError {
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     cause: error,
-    hint: error.hint ?? 'to see all damage in the WAL: etcdkit verify DATA-DIR',
+    ...(error.hint ? { hint: error.hint } : {}),
     upstream: `failed to read wal: ${error.upstream ?? error.message}`,
   });
 }

@@ -1,4 +1,5 @@
 /** `k8s get`: reads one object in the form in which the API server would serve it. */
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import { ToolError } from '../../../errors.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
@@ -32,7 +33,7 @@ export async function getObject(
     const found: StoredObject[] = [];
     for await (const object of objects.chosen()) found.push(object);
     const [only] = found;
-    if (!only) throw notFound(objects.state.revision, await objects.deletions(), options);
+    if (!only) throw notFound(path, objects.state.revision, await objects.deletions(), options);
     if (found.length > 1) throw ambiguous(found, options);
     const value = objects.valueOf(only);
     if (value.encoding === 'encrypted') throw encrypted(only, value);
@@ -60,6 +61,7 @@ export async function eachServedObject(
 }
 
 function notFound(
+  path: string,
   revision: number,
   deletions: Deletions | undefined,
   { kind, name, namespace }: GetObjectOptions,
@@ -70,7 +72,7 @@ function notFound(
   const { lastRevision } = deletions;
   const hint =
     lastRevision === undefined
-      ? `its earlier versions were compacted; to rebuild them from a WAL: etcdkit recover DATA-DIR --until ${deletions.revision - 1} -o earlier.db`
+      ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(path)} --until ${deletions.revision - 1} -o earlier.db`
       : `--rev ${lastRevision} shows it as it was`;
   return new ToolError('kube.not-found', `${message}: it was deleted at revision ${deletions.revision}`, {
     hint,

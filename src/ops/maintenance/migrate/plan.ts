@@ -123,10 +123,7 @@ function fixFor(target: MinorVersion, state: MemberState, { reader }: EffectiveW
     throw new CorruptError(
       'wal.torn',
       `the last write to the WAL is torn, and ${end.intactAfter} intact records follow`,
-      {
-        where: { file: end.file, offset: end.offset },
-        hint: 'to see the damage in the WAL: etcdkit verify DATA-DIR',
-      },
+      { where: { file: end.file, offset: end.offset } },
     );
   }
   return planFix(target, state, nodeId);
