@@ -8,7 +8,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import type { Channel } from '../../src/client/channel.ts';
 import { RpcError, STATUS, type Status } from '../../src/rpc/status.ts';
 import { serverUnderTest, text, type UnderTest, words } from '../server/transport/server-under-test.ts';
-import { Authority, selfSigned } from '../support/authority.ts';
+import { Authority, selfSigned, permittedDomain } from '../support/authority.ts';
 import { scratch } from '../support/scratch.ts';
 import { openChannel } from '../support/channel.ts';
 import { until } from '../support/wait.ts';
@@ -236,6 +236,25 @@ describe('connecting', () => {
     await assert.rejects(openChannel(`unixs://${path}`, { tls: { ca: other.cert } }), /self-signed/);
     symlinkSync(path, `${path}2`);
     await assert.rejects(openChannel(`unixs://${path}2`, { tls: { ca: authority.cert } }));
+  });
+
+  test('applies a name constraint to the alternative names, and not to the common name', async (t) => {
+    const under = await serverUnderTest();
+    t.after(() => under.end());
+    const root = await Authority.create();
+    const authority = await root.intermediate('limited', { extensions: [permittedDomain('internal')] });
+    const connect = async (names: string[]): Promise<void> => {
+      const { cert, key } = await authority.issue({ commonName: 'etcd.example', names });
+      const secure = createTlsServer({ cert: cert + authority.cert, key, ALPNProtocols: ['h2'] }, (socket) =>
+        under.server.accept(socket),
+      );
+      t.after(() => secure.close());
+      await new Promise<void>((resolve) => void secure.listen(0, '127.0.0.1', resolve));
+      const { port } = secure.address() as { port: number };
+      await (await openChannel(`https://127.0.0.1:${port}`, { tls: { ca: root.cert } })).close();
+    };
+    await connect(['127.0.0.1']);
+    await assert.rejects(connect(['127.0.0.1', 'etcd.example']), /permitted subtree/);
   });
 
   test('rejects an invalid endpoint', async () => {

@@ -33,6 +33,8 @@ export interface IssueOptions {
   isAuthority?: boolean;
   serialNumber?: string;
   isRsa?: boolean;
+  /** Further extensions. */
+  extensions?: readonly x509.Extension[];
 }
 
 const RSA = {
@@ -78,6 +80,15 @@ function extensionsOf({ names = [], usages, isAuthority = false }: IssueOptions)
   ];
 }
 
+/** Returns a critical name constraint that permits one short DNS name and its subdomains. */
+export function permittedDomain(domain: string): x509.Extension {
+  const der = [0x82, 0x30, 0xa0, 0x30].reduce(
+    (body, tag) => Buffer.from([tag, body.length, ...body]),
+    Buffer.from(domain),
+  );
+  return new x509.Extension('2.5.29.30', true, der);
+}
+
 export class Authority {
   /** CA certificate in PEM format. */
   readonly cert: string;
@@ -111,9 +122,9 @@ export class Authority {
   }
 
   /** Creates an intermediate CA signed by this one. */
-  async intermediate(commonName: string): Promise<Authority> {
+  async intermediate(commonName: string, options: IssueOptions = {}): Promise<Authority> {
     const keys = await makeKeys();
-    const { cert } = await this.#sign(keys.publicKey, { commonName, isAuthority: true });
+    const { cert } = await this.#sign(keys.publicKey, { ...options, commonName, isAuthority: true });
     return new Authority(cert, `CN=${commonName}`, keys);
   }
 
@@ -131,7 +142,7 @@ export class Authority {
       signingAlgorithm: SIGNING,
       publicKey,
       signingKey: this.#keys.privateKey,
-      extensions: extensionsOf(options),
+      extensions: [...extensionsOf(options), ...(options.extensions ?? [])],
     });
     return { cert: `${certificate.toString('pem')}\n`, serialNumber };
   }

@@ -1,39 +1,65 @@
 /** Accepts the server certificates that Go trusts (crypto/x509 `Verify`) and OpenSSL does not. */
 import { X509Certificate } from 'node:crypto';
+import { allowsChain, hasUnknownCriticalExtension } from './extensions.ts';
 import { isForHost } from './names.ts';
 
+/** Limit on the signatures that are checked for one server, as in Go. */
+const SIGNATURES_MAX = 100;
 /**
- * OpenSSL's codes for faults that Go ignores. Go tries every CA with the name of the issuer, whatever the key ids are,
- * even if the certificate has that name itself. It also ignores the key usage and the Netscape type.
+ * OpenSSL's codes for faults that Go may not see. Go tries every chain by the names of the issuers, whatever the key
+ * ids are. It ignores the key usage and the Netscape type, and applies name constraints only to alternative names.
  */
-const IGNORED_BY_GO = [
+const DOUBTFUL_CODES = [
+  'CERT_HAS_EXPIRED',
+  'CERT_NOT_YET_VALID',
+  'CERT_SIGNATURE_FAILURE',
   'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'INVALID_PURPOSE',
+  'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-  'CERT_SIGNATURE_FAILURE',
-  'INVALID_PURPOSE',
+  // Node has no code for a violated name constraint.
+  'UNSPECIFIED',
 ];
 /** OIDs of `serverAuth` and `anyExtendedKeyUsage`. */
 const SERVER_USAGES = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
-/** DER of the OID of `nameConstraints`, which this check does not evaluate. */
-const NAME_CONSTRAINTS = Buffer.from('0603551d1e', 'hex');
 
 /** Returns whether Go may trust a certificate that OpenSSL has rejected with this code. */
-export const mayGoTrust = (code: unknown): boolean => IGNORED_BY_GO.includes(String(code));
+export const mayGoTrust = (code: unknown): boolean => DOUBTFUL_CODES.includes(String(code));
 
-/** Returns whether one of the authorities has itself issued a valid server certificate for the host. */
+/**
+ * Returns whether a valid chain leads from a server certificate for the host to one of the authorities. `leaf` comes
+ * from `getPeerX509Certificate`, which links the other certificates of the server to it as `issuerCertificate`.
+ */
 export function isIssuedForServer(
   leaf: X509Certificate | undefined,
   { host, authorities }: { host: string; authorities: readonly X509Certificate[] },
 ): boolean {
-  if (!leaf || !isUsable(leaf) || !isForHost(leaf, host)) return false;
-  const isIssuer = (one: X509Certificate): boolean =>
-    one.ca &&
-    one.subject === leaf.issuer &&
-    isUsable(one) &&
-    !one.raw.includes(NAME_CONSTRAINTS) &&
-    leaf.verify(one.publicKey);
-  return authorities.some((one) => one.raw.equals(leaf.raw) || isIssuer(one));
+  if (!leaf || !isForHost(leaf, host)) return false;
+  const issuers = [...authorities];
+  for (let sent = leaf.issuerCertificate; sent; sent = sent.issuerCertificate) issuers.push(sent);
+  let signatureCount = 0;
+  const reachesAuthority = (chain: readonly X509Certificate[]): boolean => {
+    const last = chain.at(-1)!;
+    if (!isUsable(last) || hasUnknownCriticalExtension(last)) return false;
+    if (authorities.some(({ raw }) => raw.equals(last.raw))) return true;
+    return issuers.some(
+      (one) =>
+        one.ca &&
+        one.subject === last.issuer &&
+        !chain.includes(one) &&
+        ++signatureCount <= SIGNATURES_MAX &&
+        last.verify(one.publicKey) &&
+        allowsChain(one, chain) &&
+        reachesAuthority([...chain, one]),
+    );
+  };
+  try {
+    return reachesAuthority([leaf]);
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
 }
 
 function isUsable({ validFrom, validTo, keyUsage }: X509Certificate): boolean {
