@@ -156,11 +156,23 @@ export function dialUrlOf(listenUrl: string): string {
   return listenUrl.replace(/\/\/(?:0\.0\.0\.0|\[::\]|):/, '//127.0.0.1:');
 }
 
-/** Returns the endpoint and the TLS files for a client on the host. It verifies the server, unless etcd has made its own certificate. */
+/**
+ * Returns the endpoint and the TLS files for a client on the host. It verifies the server, unless etcd has made its own
+ * certificate. Throws `host.none` if the manifest is unusable.
+ */
 export function hostConnectionOf(
   host: Host,
 ): Pick<EndpointOptions, 'endpoint' | 'caFile' | 'certFile' | 'keyFile' | 'skipsVerify'> {
-  const { settings } = host;
+  const { settings, manifestFault: fault, source } = host;
+  // The default endpoint may be that of another etcd.
+  if (fault?.kind === 'invalid' || fault?.kind === 'missing')
+    throw new ToolError(
+      'host.none',
+      `cannot read the endpoint from ${source}: ${fault.kind === 'invalid' ? fault.reason : 'it does not exist'}`,
+      {
+        hint: 'pass --endpoints with the TLS files, or run: etcdkit doctor',
+      },
+    );
   const [pairs, nowMs] = [readPairFiles(host), Date.now()];
   const server = pairs.find(({ role }) => role === 'server');
   const [leaf] = server?.certificates ?? [];

@@ -31,7 +31,6 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod(`--snapshot-count=${SECRET}`), /must be a whole number/],
   [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
   [pod('--feature-gates=Nope=true'), /Nope/],
-  [pod('--wal-dir=/wal'), /on no volume/],
   [unit('DAEMON_ARGS=--name=a\nETCD_NAME='), /--name and ETCD_NAME are both set/],
   [
     { ...unit('ETCD_CONFIG_FILE=/c'), c: `initial-cluster-token: "${SECRET}\nname: [` },
@@ -49,6 +48,14 @@ for (const [files, proof] of BAD_SETTINGS)
     assert.match(report.causes[0]!.proof.join(), proof);
     assert.doesNotMatch(doctorText(report), new RegExp(SECRET));
   });
+
+test('names a WAL directory that lies only in the container', async (t) => {
+  const { causes } = await examine(t, pod('--wal-dir=/wal'));
+  assert.deepEqual(
+    causes.map(({ id, proof }) => [id, ...proof]),
+    [['data-off-volume', '--wal-dir is /wal, which is on no volume of the host']],
+  );
+});
 
 test('is undecided about sound files of another machine, and prints the last error without secrets', async (t) => {
   const line = JSON.stringify({

@@ -21,13 +21,14 @@ const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
-const SETUP = ['binary-too-old', 'bad-setting'] as const;
+const SETUP = ['binary-too-old', 'bad-setting', 'data-off-volume'] as const;
 
 /** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
 const CHECKS = [
   ['manifest-invalid', 'cause', settings.checkManifest],
   ['manifest-doubled', 'cause', settings.checkDoubledManifest],
   ['binary-too-old', 'start', settings.checkVersion],
+  ['data-off-volume', 'cause', settings.checkDataVolume],
   ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
@@ -153,7 +154,9 @@ export function explainsExit({ causes }: Diagnosis): boolean {
     'other-cluster',
     'nested-restore',
   ];
+  // etcd may get past these, or they come with damage.
+  const uncertain: readonly CauseId[] = ['manifest-moved', 'disk-full', 'disk-read-only'];
   const endsStart = (id: CauseId): boolean =>
-    id !== 'manifest-moved' && CHECKS.some((row) => row[0] === id && row[1] === 'start');
+    !uncertain.includes(id) && CHECKS.some((row) => row[0] === id && row[1] === 'start');
   return causes.some(({ id }) => others.includes(id) || endsStart(id));
 }

@@ -8,6 +8,9 @@ import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import type { Account } from '../root.ts';
 import { settingList, settingText } from '../settings/launch.ts';
 
+/** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
+const SPARE_SEGMENT = '0.tmp';
+const STAT_BLOCK_BYTES = 512;
 const BITS = { r: 4, w: 2, x: 1 } as const;
 type Permission = keyof typeof BITS;
 
@@ -121,6 +124,8 @@ export interface DiskSpace {
   holdsWal: boolean;
   /** Bytes that etcd's user may still write. It is 0 if no inode is left. */
   freeBytes: number;
+  /** Bytes that are already allocated for the next WAL segment. */
+  spareBytes: number;
   sizeBytes: number;
   lacksInodes: boolean;
   isReadOnly: boolean;
@@ -136,11 +141,13 @@ export function readDiskSpace(host: Host): DiskSpace[] {
     const freeBlocks = (host.account?.uid ?? 0) === 0 ? bfree : bavail;
     const lacksInodes = files > 0 && ffree === 0;
     const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
+    const spareBytes = (statIfVisible(join(directory, SPARE_SEGMENT))?.blocks ?? 0) * STAT_BLOCK_BYTES;
     return {
       path,
       holdsWal: at === 0,
       lacksInodes,
       freeBytes: lacksInodes ? 0 : freeBlocks * bsize,
+      spareBytes,
       sizeBytes: blocks * bsize,
       isReadOnly,
     };

@@ -34,7 +34,8 @@ export const checkPermissions: HostCheck = (facts) => {
     .join(' ');
   const [parents, files] = [pathsOf('parent').join(' '), pathsOf('file').join(' ')];
   const commands = [
-    ...(parents ? [`chmod a+x ${parents}`] : []),
+    // A mode for all users could expose the keys that only such a directory protects.
+    ...(parents ? [`setfacl -m u:${uid}:x ${parents}`] : []),
     ...(pathsOf('data').length > 0
       ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`]
       : []),
@@ -144,8 +145,8 @@ export const checkDisk: HostCheck = (facts) => {
 
 export const checkFullDisk: HostCheck = (facts) => {
   if (facts.disks.length === 0) return notChecked('the data directory is hidden; run this as root');
-  const full = facts.disks.find(
-    ({ freeBytes, holdsWal }) => freeBytes < (holdsWal ? SEGMENT_BYTES : 1 << 20),
+  const full = facts.disks.find(({ freeBytes, spareBytes, holdsWal }) =>
+    holdsWal ? freeBytes + spareBytes < SEGMENT_BYTES : freeBytes < 1 << 20,
   );
   if (!full) return undefined;
   const mount = `"$(df --output=target ${pathArgument(dirname(full.path))} | tail -1)"`;

@@ -131,8 +131,12 @@ export const checkRemoval: HostCheck = (facts) => {
   if (id === undefined) return undefined;
   const cluster = ownClusterOf(facts);
   const isRecorded = schema?.removedMembers.includes(id) && schema.members.every((one) => one.id !== id);
-  // A peer without a leader may not have learned of this member yet.
-  const witnesses = cluster?.peers.filter(({ metrics }) => metrics?.hasLeader !== false) ?? [];
+  // A peer without a leader may not have learned of this member yet, unless it is further than this member.
+  const joinedIndex = schema?.members.some((one) => one.id === id) ? schema.consistentIndex : undefined;
+  const witnesses =
+    cluster?.peers.filter(
+      ({ metrics }) => metrics?.hasLeader !== false || metrics.commitIndex > (joinedIndex ?? Infinity),
+    ) ?? [];
   // A member that serves through its quorum is not removed. The peer that omits it has lost its data.
   const isUnlisted =
     !facts.own.health?.isHealthy &&
@@ -200,6 +204,13 @@ function initialClusterId({ host: { settings } }: HostFacts): bigint {
   return clusterId([...initialMembersOf(settings).values()].map((peerUrls) => memberId({ peerUrls, token })));
 }
 
+/** Returns the id that this member gets as a founder. `member add` gives another one. */
+function initialMemberId(facts: HostFacts): bigint {
+  const { settings } = facts.host;
+  const peerUrls = initialMembersOf(settings).get(ownNameOf(facts)) ?? [];
+  return memberId({ peerUrls, token: settingText(settings, 'initial-cluster-token') });
+}
+
 function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): string[] {
   const { settings } = facts.host;
   const initial = initialMembersOf(settings);
@@ -254,7 +265,9 @@ export const checkNestedRestore: HostCheck = (facts) => {
   const { nested, data, host } = facts;
   const revision = facts.own.metrics?.revision ?? data.revision ?? 0;
   if (!nested || (nested.revision <= revision && !nested.isOlder)) return undefined;
-  const isCertain = nested.isOlder && nested.revision > revision;
+  // A bump makes any leftover restore look newer than a member that has joined its cluster on purpose.
+  const isFounder = data.isBootstrapped === true && data.memberId === initialMemberId(facts);
+  const isCertain = nested.isOlder && nested.revision > revision && (data.wal === 'absent' || isFounder);
   const dataDir = dataDirOf(host);
   const owner =
     host.account && host.account.uid !== 0
@@ -344,6 +357,9 @@ export const checkQuorum: HostCheck = (facts) => {
   const absent = absenteesOf(facts).filter(({ member, isCertain }) => isCertain && !member.isLearner);
   if (voters.length - absent.length >= quorumOf(voters) || voters.length === 0 || facts.own.health?.isHealthy)
     return undefined;
+  // Another survivor can have writes that this member lacks.
+  const cluster = ownClusterOf(facts);
+  const survivors = cluster ? namesOf(cluster) : '';
   return {
     summary: `the cluster has no quorum: ${absent.length} of ${plural(voters.length, 'voter')} do not take part`,
     proof: absent.map(({ text }) => text),
@@ -352,7 +368,8 @@ export const checkQuorum: HostCheck = (facts) => {
         `Run etcdkit doctor on the ${absent.length > 1 ? 'hosts' : 'host'} of ${absent.map(({ member }) => nameOfMember(member)).join(' and ')}. If etcd is healthy there, check the network and the firewall.`,
       ),
       step(
-        `Only if those members are lost for good: stop etcd, run ${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} -o rescued.db, and restore all members from that, as in docs/recovery/quorum-lost.md.`,
+        `Only if those members are lost for good, restore all members as in docs/recovery/quorum-lost.md. For that, stop etcd and write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
+        `${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} --keep-tail -o rescued.db`,
       ),
     ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',

@@ -14,6 +14,7 @@ import { knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import {
   changeSteps,
+  ctlCommand,
   isForced,
   doctorCommand,
   restartSteps,
@@ -125,6 +126,25 @@ export const checkVersion: HostCheck = (facts) => {
   };
 };
 
+export const checkDataVolume: HostCheck = (facts) => {
+  const proof = unmountedPaths(facts.host, ['data-dir', 'wal-dir']);
+  if (proof.length === 0) return undefined;
+  const mayRun = facts.isRunning || (facts.machine?.portHolders.length ?? 0) > 0;
+  const save = `${ctlCommand(facts)} snapshot save container.db`;
+  return {
+    summary: 'etcd keeps its data in its container, which is new at each start',
+    proof,
+    steps: [
+      ...(mayRun ? [step('If clients have written to it, save a backup while it still runs', save)] : []),
+      step(`Edit ${settingsPlace(facts.host)}: give that path a hostPath volume with the wanted data.`),
+      step('Check again', doctorCommand(facts)),
+    ],
+    avoid: mayRun
+      ? 'Do not edit the manifest before that: the kubelet then deletes the container with its data.'
+      : 'Do not let clients write before the volume is there: a restart would lose those writes.',
+  };
+};
+
 export const checkSettings: HostCheck = (facts) => {
   const { host } = facts;
   const known = facts.version && knownVersion(formatMinor(facts.version));
@@ -136,7 +156,7 @@ export const checkSettings: HostCheck = (facts) => {
     );
   const proof = [
     ...(fatal?.map(({ message }) => message) ?? launchErrorsOf(host.settings)),
-    ...unmountedPaths(host),
+    ...unmountedPaths(host, ['cert-file', 'key-file', 'peer-cert-file', 'peer-key-file']),
   ];
   if (proof.length === 0)
     return version || facts.isRunning
@@ -161,8 +181,7 @@ export const checkSettings: HostCheck = (facts) => {
 };
 
 /** A path outside the volumes of a pod lies in its container, which is new at each start. */
-function unmountedPaths({ view, settings }: Host): string[] {
-  const names = ['data-dir', 'wal-dir', 'cert-file', 'key-file', 'peer-cert-file', 'peer-key-file'] as const;
+function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {
   return names.flatMap((name) => {
     const path = settingText(settings, name);
     return path === '' || view.mounts.length === 0 || mountOf(view, path)
