@@ -201,7 +201,7 @@ export function verifyWrittenEdits({ path }: NewFile, edits: Edits): void {
 
 export function readBackMismatch(path: string, code: ErrorCode = 'defrag.failed'): CorruptError {
   const file = withFinalNames(path);
-  return new CorruptError(code, `${file} does not read back as it was written`, {
+  return new CorruptError(code, `the new ${file} does not read back as it was written`, {
     where: { file },
     hint: HARDWARE_HINT,
   });

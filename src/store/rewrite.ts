@@ -19,7 +19,7 @@ import type { BackendView } from './backend/backend.ts';
 import { endOf } from './backend/leaf-source.ts';
 import { BUCKETS } from './schema/buckets.ts';
 
-export const HARDWARE_HINT = 'check the disk and the memory of this machine';
+export const HARDWARE_HINT = 'the input is unchanged; check the disk and the memory of this machine';
 
 /** Changes to one bucket. */
 export interface BucketEdit {
@@ -313,7 +313,7 @@ export async function verifyWrittenEqual(source: Source, written: CopiedRows, pa
     // The input has passed the same checks, so this is not its damage.
     throw new CorruptError(
       'defrag.failed',
-      `${source.name} does not read back as it was written: ${error.message}`,
+      `the new ${source.name} does not read back as it was written: ${error.message}`,
       {
         where: { file: source.name },
         hint: HARDWARE_HINT,
@@ -332,7 +332,7 @@ export function assertSameRows(
   if (read.hash === written.hash && read.recordCount === written.recordCount) return;
   throw new CorruptError(
     'defrag.failed',
-    `${file} reads back as ${read.recordCount} records with hash ${read.hash.toString(16)}, but ${written.recordCount} with ${written.hash.toString(16)} were written`,
+    `the new ${file} reads back as ${read.recordCount} records with hash ${read.hash.toString(16)}, but ${written.recordCount} with ${written.hash.toString(16)} were written`,
     { where: { file }, hint: HARDWARE_HINT },
   );
 }

@@ -42,7 +42,7 @@ export async function writeSmallRecords(
         requestPut: { key: keyOf(index), value: nextValue() },
       }));
       const { header } = await client.call('Txn', { success }, { timeoutMs: 120_000 });
-      revision = Math.max(revision, Number(header!.revision));
+      revision = Math.max(revision, header!.revision);
     }
   };
   try {

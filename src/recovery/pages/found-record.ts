@@ -12,12 +12,12 @@ export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {
   digest?: 'good' | 'wrong' | 'absent';
 }
 
-export interface Position {
+export interface MainAndSub {
   main: number;
   sub: number;
 }
 
-interface RecordPosition extends Position {
+interface RecordPosition extends MainAndSub {
   isTombstone: boolean;
 }
 
@@ -55,7 +55,7 @@ export function newRecord(
   };
 }
 
-export function comparePositions(a: Position, b: Position): number {
+export function comparePositions(a: MainAndSub, b: MainAndSub): number {
   return a.main - b.main || a.sub - b.sub;
 }
 

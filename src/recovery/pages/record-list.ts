@@ -4,7 +4,7 @@
  * that they have in common, so a change through `set` can show in all of them.
  */
 import { partitionPoint } from '../../bytes/memory/order.ts';
-import { comparePositions, type FoundRecord, type Position } from './found-record.ts';
+import { comparePositions, type FoundRecord, type MainAndSub } from './found-record.ts';
 
 const CHUNK_RECORDS = 4096;
 /** The words of a record: the low halves of its revision and its offset, its sub revision, and its size. */
@@ -152,7 +152,7 @@ export class RecordList implements Iterable<FoundRecord> {
   }
 
   /** Returns the index of the record at a position of a sorted list, or −1. */
-  indexOf(position: Position): number {
+  indexOf(position: MainAndSub): number {
     const index = this.partitionPoint((record) => comparePositions(record, position) < 0);
     return index < this.length && comparePositions(this.get(index)!, position) === 0 ? index : -1;
   }
@@ -183,8 +183,9 @@ export class RecordList implements Iterable<FoundRecord> {
         (copies ??= [first]).push(next);
       result.push(copies ? choose(copies) : first);
     };
-    const pushAddedBefore = (end: Position | undefined): void => {
-      while (next && (!end || comparePositions(next, end) < 0)) {
+    const pushAddedBefore = (end: MainAndSub | undefined): void => {
+      const isBefore = (record: FoundRecord): boolean => !end || comparePositions(record, end) < 0;
+      while (next && isBefore(next)) {
         const first = next;
         next = addedAt(++taken);
         pushWithCopies(first);

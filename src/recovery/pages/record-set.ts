@@ -7,7 +7,7 @@ import { compareBytes } from '../../bytes/memory/order.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { RefusedError } from '../../errors.ts';
 import { includesRevision, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
-import { type FoundRecord, type Position, readRecord } from './found-record.ts';
+import { type FoundRecord, type MainAndSub, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
 import { RecordList } from './record-list.ts';
 import type { TreeLeaves } from './tree-leaves.ts';
@@ -98,7 +98,7 @@ export class RecordSet {
     });
   }
 
-  has(position: Position): boolean {
+  has(position: MainAndSub): boolean {
     return this.records.indexOf(position) !== -1;
   }
 

@@ -10,7 +10,7 @@ const WINDOW_SIZE = 256 << 10;
 const keyOf = ({ main, sub, isTombstone }: FoundRecord): Uint8Array => encodeRevision(main, sub, isTombstone);
 
 /** Reads the values of a list in its order. Records that are close together in one file are read at once. */
-export class ValueReader {
+export class FoundValueReader {
   /** The memory that holds the value of the last `load`, until the next one. */
   bytes: Uint8Array;
   readonly #records: RecordList;
@@ -79,7 +79,7 @@ export class RecordsView implements BackendView {
   }
 
   *#rows(start: number, end: number): Generator<Pair> {
-    const reader = new ValueReader(this.#records, end);
+    const reader = new FoundValueReader(this.#records, end);
     for (let at = start; at < end; at++) {
       const record = this.#records.get(at)!;
       const valueStart = reader.load(record, at);

@@ -9,7 +9,7 @@ import { malformedRecord } from '../../store/mvcc/records.ts';
 import type { FoundRecord } from '../pages/found-record.ts';
 import { RecordList } from '../pages/record-list.ts';
 import type { RecordSet } from '../pages/record-set.ts';
-import { ValueReader, valueSizeOf } from '../pages/records-view.ts';
+import { FoundValueReader, valueSizeOf } from '../pages/records-view.ts';
 import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
@@ -119,7 +119,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
   const leastCompactRevision = compactRevision;
   const marks = new Uint8Array(end);
   const newest = new RecordList();
-  const [view, reader] = [new RecordView(), new ValueReader(records, end)];
+  const [view, reader] = [new RecordView(), new FoundValueReader(records, end)];
   for (let at = 0; at < end; at++) {
     if (at % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
     const record = records.get(at)!;
@@ -176,7 +176,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
 }
 
 /** Decodes the record at `index` into `view`, whose positions then refer to the bytes of the reader. */
-function decodeRecord(record: FoundRecord, view: RecordView, reader: ValueReader, index: number): void {
+function decodeRecord(record: FoundRecord, view: RecordView, reader: FoundValueReader, index: number): void {
   const start = reader.load(record, index);
   const problem = view.decodeValue(reader.bytes, start, start + valueSizeOf(record));
   if (problem) throw malformedRecord(problem);

@@ -3,13 +3,14 @@
  * result is synced and verified in both cases.
  */
 import type { Disk } from '../../../bytes/disk/disk.ts';
-import { openFile } from '../../../bytes/disk/source.ts';
+import { openFile, readAt } from '../../../bytes/disk/source.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
 import { CorruptError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
+import { PAGE_HEADER } from '../../../format/bolt/layout.ts';
 import { listNodeIds } from '../../../format/bolt/node-ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { Database } from '../../../store/database.ts';
@@ -41,7 +42,7 @@ export type PageLayout = 'packed' | 'preserved' | 'quick';
 
 const COPIED_BYTES_MIN = 32_000_000;
 const COPIED_FREE_SHARE_MAX = 0.2;
-const SAMPLE_COUNT = 500;
+const META_COUNT = 2;
 
 export interface DatabaseJob {
   database: Database;
@@ -68,8 +69,8 @@ export function chooseLayout({ source }: Database, { state }: SnapshotFacts): Pa
   try {
     const bolt = new BoltFile(source);
     if (bolt.live.freelist !== undefined) return 'packed';
-    const freeShare = 1 - estimateUsedPages(bolt) / bolt.live.highWaterMark;
-    return freeShare < COPIED_FREE_SHARE_MAX ? 'preserved' : 'packed';
+    const freeCountMax = bolt.live.highWaterMark * COPIED_FREE_SHARE_MAX;
+    return countFreePages(bolt, freeCountMax) < freeCountMax ? 'preserved' : 'packed';
   } catch (error) {
     // The checks of the restore report the damage.
     if (error instanceof CorruptError) return 'packed';
@@ -77,13 +78,21 @@ export function chooseLayout({ source }: Database, { state }: SnapshotFacts): Pa
   }
 }
 
-/** etcd stores no freelist, and an exact count would read every leaf. So a sample shows how many pages a node has. */
-function estimateUsedPages(bolt: BoltFile): number {
-  const ids = listNodeIds(bolt);
-  const step = Math.ceil(ids.length / SAMPLE_COUNT);
-  const sample = ids.filter((_, at) => at % step === 0);
-  const pageCount = sample.reduce((sum, id) => sum + bolt.pages.read(id).overflow + 1, 0);
-  return (pageCount / sample.length) * ids.length;
+/**
+ * Counts the free pages, and stops at `limit`. etcd stores no freelist. The pages between two nodes are free unless
+ * the first node overflows into them, so only the header of a node before such a gap is read.
+ */
+function countFreePages(bolt: BoltFile, limit: number): number {
+  const ids = Float64Array.from(listNodeIds(bolt)).sort();
+  const { source, live } = bolt;
+  let freeCount = (ids[0] ?? META_COUNT) - META_COUNT;
+  for (let at = 0; at < ids.length && freeCount < limit; at++) {
+    const gap = (ids[at + 1] ?? live.highWaterMark) - ids[at]! - 1;
+    if (gap <= 0) continue;
+    const { overflow } = PAGE_HEADER.decode(readAt(source, ids[at]! * live.pageSize, PAGE_HEADER.size), 0);
+    freeCount += Math.max(0, gap - overflow);
+  }
+  return freeCount;
 }
 
 /** Runs the checks of a restore without writing, and throws the same errors. */
