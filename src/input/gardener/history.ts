@@ -40,6 +40,12 @@ const digestOfRows = (rows: Iterable<Pair>): number => {
   return digest;
 };
 
+/** Returns whether a full backup's record is that of an event. gardener drops the lease when it replays an event. */
+function isStoredAs(event: Uint8Array, stored: Uint8Array): boolean {
+  if (compareBytes(event, stored) === 0) return true;
+  return compareBytes(keyValue.encode({ ...keyValue.decode(event), lease: 0n }), stored) === 0;
+}
+
 export class DeltaHistory implements Disposable {
   /** Revision of the full backup. */
   readonly baseRevision: number;
@@ -97,10 +103,14 @@ export class DeltaHistory implements Disposable {
       from: encodeRevision(revision, 0),
       to: encodeRevision(revision + 1, 0),
     });
-    if (revision > this.compactRevision) return digestOfRows(rows) === digestOfRows(stored);
-    const digests = new Set(rows.map((row) => digestOfRows([row])));
-    for (const row of stored) if (!digests.has(digestOfRows([row]))) return false;
-    return true;
+    const values = new Map(rows.map(({ key, value }) => [latin1(key), value]));
+    let count = 0;
+    for (const { key, value } of stored) {
+      const own = values.get(latin1(key));
+      if (!own || !isStoredAs(own, value)) return false;
+      count++;
+    }
+    return count === rows.length || revision <= this.compactRevision;
   }
 
   /** Returns the revision of the first event that does not continue its key. It is of another cluster or another history. */
@@ -130,7 +140,7 @@ export class DeltaHistory implements Disposable {
       if (main > this.revision) return false;
       while (row && compareBytes(row.key, key) < 0) row = own.next().value as Pair | undefined;
       const known = row && compareBytes(row.key, key) === 0 ? row.value : undefined;
-      if (known ? compareBytes(known, value) !== 0 : main > this.compactRevision) difference = main;
+      if (known ? !isStoredAs(known, value) : main > this.compactRevision) difference = main;
       return difference === undefined;
     });
     return difference;

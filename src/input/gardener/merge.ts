@@ -35,6 +35,8 @@ import {
 import { DeltaHistory } from './history.ts';
 
 const DELTA_DOUBT = 'deltas hold only keys, so changes of users, roles and leases are missing';
+const REPLAY_DOUBT =
+  "the full backup looks like one of gardener's compaction job, in which keys lose their leases";
 /** Time after which an upload counts as failed. */
 const UPLOAD_MS_MAX = 3_600_000;
 /** The names hold whole seconds. */
@@ -220,7 +222,11 @@ class Merge {
     if (losses.length > 0) this.#noteOlderDelta(file, revision);
     const isByTime = this.#limit.timeMs < Infinity;
     if (isByTime) this.#notePoint(revision);
-    if (revision === baseRevision && losses.length === 0) return { path: database.path, findings };
+    const isReplayed =
+      history.compactRevision === baseRevision &&
+      this.#files.deltas.some((one) => one.revision === baseRevision);
+    if (revision === baseRevision && losses.length === 0 && !isReplayed)
+      return { path: database.path, findings };
 
     // The caller needs the history to find a point that is not the last revision.
     const isAtEnd = until === undefined || isByTime || this.#limit.revision === revision;
@@ -235,7 +241,7 @@ class Merge {
       command: 'delta replay',
       isPastIndex: true,
       changes: [...losses, ...(inherited?.changes ?? []), applied, ...changes],
-      doubt: [inherited?.doubt ?? [], DELTA_DOUBT].flat().join('; '),
+      doubt: [inherited?.doubt ?? [], DELTA_DOUBT, isReplayed ? REPLAY_DOUBT : []].flat().join('; '),
       isLossy: losses.length > 0 || inherited?.isLossy,
     };
     // etcd 3.4 stores its first consistent index with its first key.

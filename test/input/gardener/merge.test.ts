@@ -237,6 +237,13 @@ const ROWS: readonly Row[] = [
     'good',
     'CONSISTENT 9',
   ],
+  ...[4, 5].map((revision): Row => [
+    `revision ${revision} of leased keys, beside the result of a compaction job without the leases`,
+    [full(3), delta(4, 5, [{ ...eventAt(4), lease: 7n }, eventAt(5)]), later(compacted(5))],
+    'good',
+    `CONSISTENT ${revision}`,
+    { revision },
+  ]),
   [
     'a full backup that has overtaken a compaction job',
     [full(3), delta(4, 5), full(7), later({ ...compacted(5), ...delta(8, 9) })],
