@@ -34,6 +34,8 @@ export interface ListOptions {
   newest?: number | undefined;
   /** The point that the caller will stop at. For a time, the full backups of gardener are one backup even without deltas. */
   until?: object | undefined;
+  /** Also lists the dated files in a data directory, so that a stray `member` cannot hide a folder of backups. */
+  isNightly?: boolean | undefined;
 }
 
 export interface ListedBackup extends Pick<FolderEntry, 'sizeBytes' | 'modifiedMs'> {
@@ -128,7 +130,7 @@ export async function listBackups(path: string, options: ListOptions, context: C
     if (!folder || folder.isMember) {
       const { sizeBytes, modifiedMs } = object ?? (folder && (await statRemoteDatabase(path, context))) ?? {};
       const backups = [{ path, sizeBytes: object && sizeBytes, modifiedMs }];
-      const beside = backupIn(folder);
+      const beside = options.isNightly ? await datedFilesIn(folder, options) : backupIn(folder);
       return { path, isFolder: beside.length > 0, backups: [...backups, ...beside], skipped: [] };
     }
     const isExcluded = await loadMatcher(options.exclude);
@@ -240,6 +242,21 @@ function backupIn(folder: Folder | undefined): ListedBackup[] {
   return entry ? [{ ...entry, path: childOf(folder!.path, entry.name) }] : [];
 }
 
+/** Returns the files beside a member that are named like backups. */
+async function datedFilesIn(folder: Folder | undefined, { exclude }: ListOptions): Promise<ListedBackup[]> {
+  const isExcluded = await loadMatcher(exclude);
+  const dated = (folder?.entries ?? []).filter(
+    ({ name, isDirectory }) =>
+      !isDirectory &&
+      timeInName(name) > 0 &&
+      (reasonToSkip(name) ?? knownReasonOf([name], undefined, isExcluded)) === undefined,
+  );
+  return [
+    ...backupIn(folder),
+    ...dated.map((entry) => ({ ...entry, path: childOf(folder!.path, entry.name) })),
+  ];
+}
+
 /** Returns undefined for an unreadable directory, such as `lost+found`, unless it may hold the newest files of gardener. */
 async function readSubfolder(path: string, context: Context): Promise<Folder | undefined> {
   try {
@@ -279,27 +296,36 @@ function gardenerBackups(
   ];
 }
 
-/** Returns whether the names decide the order. A copy or an upload gives the files new times in any order. */
-export function areNamedByTime(backups: ReadonlyArray<{ path: string }>, nowMs: number): boolean {
-  return backups.every(({ path }) => timeInName(path) <= nowMs + CLOCK_SKEW_MS + ZONE_OFFSET_MS_MAX);
+/**
+ * Orders files from oldest to newest by their modification times; an unknown time comes last. Files with a time in
+ * their names are then ordered by it among themselves, because a copy or an upload gives new times in any order.
+ */
+export function inOrderOfTime<T extends Pick<ListedBackup, 'path' | 'modifiedMs'>>(
+  backups: readonly T[],
+  nowMs: number,
+): T[] {
+  const timeOf = ({ modifiedMs = nowMs + CLOCK_SKEW_MS }: T): number => modifiedMs;
+  const ordered = backups.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const named = ordered
+    .filter((one) => isNamedByTime(one, nowMs))
+    .sort((a, b) => timeInName(a.path, a.modifiedMs) - timeInName(b.path, b.modifiedMs))
+    .toReversed();
+  return ordered.map((one) => (isNamedByTime(one, nowMs) ? named.pop()! : one));
 }
 
-/**
- * Orders backups from oldest to newest. An unknown time comes last. `postdated` are those with a time in the future, which can
- * be the newest or not.
- */
+function isNamedByTime({ path }: { path: string }, nowMs: number): boolean {
+  return timeInName(path) <= nowMs + CLOCK_SKEW_MS + ZONE_OFFSET_MS_MAX;
+}
+
+/** Orders backups from oldest to newest. `postdated` are those with a time in the future, which can be the newest or not. */
 function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
-  const latestMs = Date.now() + CLOCK_SKEW_MS;
-  const named = new Map(backups.map((backup) => [backup, timeInName(backup.path, backup.modifiedMs)]));
-  const isNamed = areNamedByTime(backups, Date.now());
-  const timeOf = ({ modifiedMs = latestMs }: ListedBackup): number => modifiedMs;
-  const isPostdated = (backup: ListedBackup): boolean => !isNamed && timeOf(backup) > latestMs;
-  const compare = (a: ListedBackup, b: ListedBackup): number =>
-    Number(!a.isSuperseded) - Number(!b.isSuperseded) ||
-    (isNamed && named.get(a)! - named.get(b)!) ||
-    timeOf(a) - timeOf(b);
+  const nowMs = Date.now();
+  const areNamed = backups.every((one) => isNamedByTime(one, nowMs));
+  const isPostdated = ({ modifiedMs = 0 }: ListedBackup): boolean =>
+    !areNamed && modifiedMs > nowMs + CLOCK_SKEW_MS;
+  const dated = backups.filter((one) => !isPostdated(one));
   return {
-    ordered: backups.filter((one) => !isPostdated(one)).sort(compare),
+    ordered: inOrderOfTime(dated, nowMs).sort((a, b) => Number(!a.isSuperseded) - Number(!b.isSuperseded)),
     postdated: backups.filter(isPostdated),
   };
 }

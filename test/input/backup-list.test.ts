@@ -54,3 +54,23 @@ test('finds the newest backup among all files that verify checks', async (t) => 
   copyFileSync(fixture('datadir/datadir-3.6.tar.gz'), join(folder, 'new.tar.gz'));
   assert.equal(newestBackupOf(await listOf(folder))?.path, join(folder, 'new.tar.gz'));
 });
+
+test('orders dated names among themselves beside an undated one', async (t) => {
+  const folder = scratch(t);
+  for (const [at, name] of ['manual.db', 'snap-2026-03-02.db', 'snap-2026-01-01.db'].entries()) {
+    copyFileSync(fixture('snap/snap-3.6.db'), join(folder, name));
+    utimesSync(join(folder, name), 1_775_000_000, 1_775_000_000 + at);
+  }
+  assert.equal(basename(newestBackupOf(await listOf(folder))!.path), 'snap-2026-03-02.db');
+});
+
+test('lists the dated files beside a stray member for the nightly check', async (t) => {
+  const folder = scratch(t);
+  mkdirSync(join(folder, 'member/snap'), { recursive: true });
+  mkdirSync(join(folder, 'member/wal'));
+  for (const name of ['member/snap/db', 'snap-2026-03-02.db']) writeFileSync(join(folder, name), '');
+  const pathsOf = async (options: ListOptions): Promise<string[]> =>
+    (await listOf(folder, options)).backups.map(({ path }) => path);
+  assert.deepEqual(await pathsOf({}), [folder]);
+  assert.deepEqual(await pathsOf({ isNightly: true }), [folder, join(folder, 'snap-2026-03-02.db')]);
+});

@@ -5,7 +5,7 @@ import type { Verdict, VerifyReport } from '../../check/report.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
-  areNamedByTime,
+  inOrderOfTime,
   CLOCK_SKEW_MS,
   ZONE_OFFSET_MS_MAX,
   type ListedBackup,
@@ -111,12 +111,7 @@ interface SummaryOptions {
 export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
   const { nowMs, maxAgeMs, skipped = [] } = options;
   // If two files have the same time, the later name counts as newer.
-  const isNamed = areNamedByTime(checked, nowMs);
-  const timeOf = ({ path, modifiedMs }: CheckedBackup): number =>
-    isNamed ? timeInName(path, modifiedMs) : 0;
-  const byTime = checked
-    .toReversed()
-    .sort((a, b) => timeOf(b) - timeOf(a) || (b.modifiedMs ?? 0) - (a.modifiedMs ?? 0));
+  const byTime = inOrderOfTime(checked, nowMs).toReversed();
   const postdated = byTime.filter(({ modifiedMs = 0 }) => modifiedMs > nowMs + CLOCK_SKEW_MS);
   const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
   const [newest] = dated;

@@ -84,9 +84,11 @@ export async function runVerify(
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
   const { listSeries, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
   const context = await call.context();
+  const isNightly =
+    flags.summary || format === 'prometheus' || flags['max-age'] !== undefined || flags.newest !== undefined;
   const inputs = await listSeries(
     operands,
-    { ...options, exclude: flags.exclude, newest: flags.newest },
+    { ...options, exclude: flags.exclude, newest: flags.newest, isNightly },
     context,
   );
   file?.assertMetricsPath(flags.output!, inputs);
