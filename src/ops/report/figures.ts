@@ -48,7 +48,7 @@ export interface Figures {
   pages: SectionFigures<PageMap>;
   /** The SHA-256 in hex, and the file that it is of. Absent if that file is unreadable, is a LevelDB, or has changed. */
   digest?: { sha256: string; subject: 'file' | 'database' } | undefined;
-  other?: { verified: VerifyReport; diff: SectionFigures<DiffFigures> };
+  other?: Pick<Figures, 'verified' | 'digest'> & { diff: SectionFigures<DiffFigures> };
 }
 
 /** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
@@ -66,7 +66,9 @@ export async function gatherFigures(path: string, options: FigureOptions, outer:
   if (verified.totalBytes === 0) assertAccessible(verified);
   const by = typeof figures.space === 'object' && figures.space.objects ? 'kind' : 'prefix';
   const diff = await attempt(compare({ path, other, walDir, grouping: { ...grouping, by } }, context));
-  return { ...figures, other: { verified, diff } };
+  const hashed = await attempt(digestOfPath(other, context));
+  const digest = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' ? hashed : undefined;
+  return { ...figures, other: { verified, digest, diff } };
 }
 
 interface Inspection {
@@ -125,6 +127,11 @@ async function digestOf(input: OpenedInput): Promise<NonNullable<Figures['digest
     sha256: Buffer.from(await hashing.result).toString('hex'),
     subject: given === undefined ? 'database' : 'file',
   };
+}
+
+async function digestOfPath(path: string, context: Context): Promise<NonNullable<Figures['digest']>> {
+  using input = await openInput(path, {}, context);
+  return await digestOf(input);
 }
 
 interface Comparison extends Inspection {

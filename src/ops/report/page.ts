@@ -62,7 +62,7 @@ export function renderPage(
     <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
     ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
-    <main>${inputs.map((one) => verdict(one, one === verified && explanation))}${facts(verified)}
+    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}.`))}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
@@ -133,10 +133,11 @@ function differences(
   other: NonNullable<Figures['other']>,
   redaction: Redaction,
 ): Markup {
-  const { verified, diff } = other;
+  const { verified, digest, diff } = other;
   const isSound = worstOutcome([first, verified]) === 'good';
   return markup`<p class="note">From ${first.path} to ${verified.path}. The verdict on the second input:</p>
     ${verdict(verified)}${verified.findings.length > 0 && findings(verified, redaction)}
+    ${digest && markup`<p class="note">SHA-256 of its ${digest.subject}: <code>${digest.sha256}</code></p>`}
     ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
     ${ifRead(diff, (read) => changes(read, redaction))}
     <p class="note">To compare the values, run <code>etcdkit diff ${pathArgument(first.path)} ${pathArgument(verified.path)} --values</code></p>`;
