@@ -100,7 +100,7 @@ export async function restoreSnapshot(
   options: RestoreOptions = {},
   context: CallContext = {},
 ): Promise<restore.RestoreReport> {
-  assertCall('restoreSnapshot', [input], options);
+  assertCall('restoreSnapshot', [input], options, context);
   const own: restore.RestoreOptions = {
     ...recoveryOf(options, context),
     target: targetOf(options),
@@ -145,7 +145,7 @@ export async function recover(
   options: RecoverOptions = {},
   context: CallContext = {},
 ): Promise<RecoverReport> {
-  assertCall('recover', operandsOf(inputs), options);
+  assertCall('recover', operandsOf(inputs), options, context);
   const { output, lost, newest, walDir } = options;
   const own = {
     ...recoveryOf(options, context),
@@ -178,7 +178,7 @@ export async function saveSnapshot(
   options: SaveOptions,
   context: CallContext = {},
 ): Promise<save.SaveReport | FetchReport> {
-  assertCall('saveSnapshot', [], options);
+  assertCall('saveSnapshot', [], options, context);
   const { dataDir, walDir, keepTail: keepsTail, acceptLoss: acceptsLoss } = options;
   const [output, server, full] = [
     required('output', options.output),
@@ -209,7 +209,7 @@ export async function takeBackup(
   options: BackupOptions,
   context: CallContext = {},
 ): Promise<backup.BackupReport> {
-  assertCall('takeBackup', [destination], options);
+  assertCall('takeBackup', [destination], options, context);
   const own = {
     ...required('endpoints', serverOf(options)),
     destination,
@@ -242,7 +242,7 @@ export async function drill(
   options: DrillOptions = {},
   context: CallContext = {},
 ): Promise<drills.DrillReport> {
-  assertCall('drill', [input], options);
+  assertCall('drill', [input], options, context);
   const { etcd, output, acceptLoss: acceptsLoss, skipHashCheck: isHashCheckSkipped = false } = options;
   const own = {
     etcd,
@@ -269,7 +269,7 @@ export async function createBundle(
   options: BundleOptions,
   context: CallContext = {},
 ): Promise<bundle.CreateReport> {
-  assertCall('createBundle', operandsOf(inputs), options);
+  assertCall('createBundle', operandsOf(inputs), options, context);
   const { walDir, acceptDamage: acceptsDamage = false } = options;
   const file = required('output', options.output);
   const own = {

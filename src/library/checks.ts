@@ -42,7 +42,7 @@ export async function verifySnapshot(
   options: VerifySnapshotOptions = {},
   context: CallContext = {},
 ): Promise<VerifyReport> {
-  assertCall('verifySnapshot', [input], options);
+  assertCall('verifySnapshot', [input], options, context);
   const own = { walDir: options.walDir, layers: options.layers, isQuick: options.quick ?? false };
   const [server, full] = [serverOf(options), contextOf(options, context)];
   const report = await (server
@@ -63,7 +63,7 @@ export async function snapshotStatus(
   options: CommonOptions = {},
   context: CallContext = {},
 ): Promise<status.StatusReport> {
-  assertCall('snapshotStatus', [input], options);
+  assertCall('snapshotStatus', [input], options, context);
   return await status.snapshotStatus(input, contextOf(options, context));
 }
 
@@ -79,7 +79,7 @@ export async function hashKV(
   options: HashKVOptions = {},
   context: CallContext = {},
 ): Promise<hashkv.HashKVReport> {
-  assertCall('hashKV', [input], options);
+  assertCall('hashKV', [input], options, context);
   return await hashkv.hashKV(input, { revision: options.rev ?? 0 }, contextOf(options, context));
 }
 
@@ -89,7 +89,7 @@ export async function compareMembers(
   options: CommonOptions = {},
   context: CallContext = {},
 ): Promise<compare.CompareReport> {
-  assertCall('compareMembers', operandsOf(inputs), options);
+  assertCall('compareMembers', operandsOf(inputs), options, context);
   return await compare.compareMembers(inputs, contextOf(options, context));
 }
 
@@ -112,7 +112,7 @@ export async function checkUpgrade(
   options: UpgradeOptions,
   context: CallContext = {},
 ): Promise<upgrade.UpgradeReport> {
-  assertCall('checkUpgrade', [input], options);
+  assertCall('checkUpgrade', [input], options, context);
   const { walDir, quotaBackendBytes: quotaBytes = 0, maxLearners: learnersMax = 1 } = options;
   const to = required('targetVersion', versionOf(options));
   return await upgrade.checkUpgrade(
@@ -128,7 +128,7 @@ export async function checkV2Store(
   options: MemberOptions = {},
   context: CallContext = {},
 ): Promise<v2store.V2StoreReport> {
-  assertCall('checkV2Store', [dataDir], options);
+  assertCall('checkV2Store', [dataDir], options, context);
   return await v2store.checkV2Store({ dataDir, walDir: options.walDir }, contextOf(options, context));
 }
 
@@ -149,7 +149,7 @@ export async function diagnoseHost(
   options: DoctorOptions = {},
   context: CallContext = {},
 ): Promise<doctor.DoctorReport> {
-  assertCall('diagnoseHost', [], options);
+  assertCall('diagnoseHost', [], options, context);
   const { root, installation, peer, timeout } = options;
   return await doctor.diagnoseHost(
     { root, installation, peerUrls: listOf(peer), timeoutMs: millisecondsOf(timeout) },

@@ -40,7 +40,7 @@ export async function defragment(
   options: DefragOptions = {},
   context: CallContext = {},
 ): Promise<defrag.DefragReport> {
-  assertCall('defragment', [input], options);
+  assertCall('defragment', [input], options, context);
   const own = { timeoutMs: lockTimeoutOf(options), isDryRun: options.dryRun ?? false };
   return await defrag.defragment(defragTargetOf(input, options), own, contextOf(options, context));
 }
@@ -78,7 +78,7 @@ export async function editDatabase(
   options: EditDatabaseOptions,
   context: CallContext = {},
 ): Promise<edit.EditReport> {
-  assertCall('editDatabase', [input], options);
+  assertCall('editDatabase', [input], options, context);
   const { output, walDir, compact, password, dryRun: isDryRun, acceptLoss: acceptsLoss } = options;
   const changes = parseChanges({
     compact: compact === true ? 'latest' : compact === false ? undefined : compact?.toString(),
@@ -114,7 +114,7 @@ export async function migrate(
   options: MigrateOptions,
   context: CallContext = {},
 ): Promise<migration.MigrateReport> {
-  assertCall('migrate', [dataDir], options);
+  assertCall('migrate', [dataDir], options, context);
   const { walDir, force = false, fixClusterVersion = false, dryRun: isDryRun = false } = options;
   const target = parseTarget(required('targetVersion', options.targetVersion));
   const own = {
@@ -143,7 +143,7 @@ export async function convert(
   options: ConvertOptions,
   context: CallContext = {},
 ): Promise<conversion.ConvertReport> {
-  assertCall('convert', [input], options);
+  assertCall('convert', [input], options, context);
   const own = {
     path: input,
     walDir: options.walDir,
@@ -176,7 +176,7 @@ export async function restoreKeys(
   options: RestoreKeysOptions,
   context: CallContext = {},
 ): Promise<keys.RestoreKeysReport> {
-  assertCall('restoreKeys', [input, key], options);
+  assertCall('restoreKeys', [input, key], options, context);
   const {
     walDir,
     leases,

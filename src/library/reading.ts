@@ -74,7 +74,7 @@ export function getKeys(
   options: GetKeysOptions = {},
   context: CallContext = {},
 ): AsyncIterable<StoredKey> {
-  assertCall('getKeys', [input, key], options);
+  assertCall('getKeys', [input, key], options, context);
   return listing(options, (give, sink) => {
     const full = contextOf(options, context);
     const own = {
@@ -130,7 +130,7 @@ export function listEvents(
   options: EventsOptions = {},
   context: CallContext = {},
 ): AsyncIterable<KeyEvent> {
-  assertCall('listEvents', [input, key], options);
+  assertCall('listEvents', [input, key], options, context);
   return listing(options, (give, sink) => {
     const own = {
       range: scanRangeOfKey(key, options),
@@ -168,7 +168,7 @@ export function diffStates(
   options: DiffOptions = {},
   context: CallContext = {},
 ): AsyncIterable<KeyDifference> {
-  assertCall('diffStates', [before, after], options);
+  assertCall('diffStates', [before, after], options, context);
   return listing(options, (give, sink) => {
     const sides = {
       before: { name: before, report: sink, until: untilOf(options, context) },
@@ -232,7 +232,7 @@ export function getObjects(
   options: ObjectOptions = {},
   context: CallContext = {},
 ): AsyncIterable<JsonObject> {
-  assertCall('getObjects', [input], options);
+  assertCall('getObjects', [input], options, context);
   return listing(options, (give, sink) =>
     eachServedObject(input, objectsOf(options, context, sink), contextOf(options, context), ({ object }) =>
       give(object),
@@ -252,15 +252,17 @@ export function listDeletions(
   options: DeletionsOptions = {},
   context: CallContext = {},
 ): AsyncIterable<Incident> {
-  assertCall('listDeletions', [input], options);
+  assertCall('listDeletions', [input], options, context);
   return listing(options, async (give, sink) => {
     const { since } = options;
     const sinceMs = typeof since === 'string' ? parseSince(since, context.notice) : since?.getTime();
-    const { incidents } = await findIncidents(
+    const { incidents, earlier, compactRevision } = await findIncidents(
       input,
       { ...objectsOf(options, context, sink), sinceMs },
       contextOf(options, context),
     );
+    if (earlier)
+      context.notice?.(`deletions up to the compaction at revision ${compactRevision} are not listed`);
     for (const incident of incidents) if (!(await give(incident))) return;
   });
 }
@@ -281,7 +283,7 @@ export async function extractObjects(
   options: ExtractOptions,
   context: CallContext = {},
 ): Promise<extract.ExtractReport> {
-  assertCall('extractObjects', [input], options);
+  assertCall('extractObjects', [input], options, context);
   return await watchingDamage(options, (sink) => {
     const own = {
       directory: required('output', options.output),
@@ -316,7 +318,7 @@ export async function measureSpace(
   options: SpaceOptions = {},
   context: CallContext = {},
 ): Promise<du.SpaceReport> {
-  assertCall('measureSpace', [input], options);
+  assertCall('measureSpace', [input], options, context);
   const { by = 'prefix', depth = 2, registryPrefix, top, compactRev: compactRevision } = options;
   const own = { grouping: { by, depth, registryPrefix }, rowsMax: top ?? GROUPS_MAX, compactRevision };
   return await watchingDamage(options, (sink) =>
@@ -342,7 +344,7 @@ export async function writeHtmlReport(
   options: ReportOptions,
   context: CallContext = {},
 ): Promise<report.HtmlReport> {
-  assertCall('writeHtmlReport', operandsOf(inputs), options);
+  assertCall('writeHtmlReport', operandsOf(inputs), options, context);
   const [input, other] = typeof inputs === 'string' ? [inputs] : inputs;
   const { depth, registryPrefix, walDir, hideKeys: hidesKeys } = options;
   const own = { output: required('output', options.output), other, depth, registryPrefix, walDir, hidesKeys };

@@ -180,12 +180,25 @@ export const SCHEMAS = {
   writeHtmlReport: { ...MEMBER, depth: COUNT, registryPrefix: TEXT, output: TEXT, hideKeys: SWITCH },
 };
 
-/** Throws `usage` unless each operand is a text, and the function has each option with that type of value. */
-export function assertCall(name: keyof typeof SCHEMAS, operands: readonly unknown[], options: unknown): void {
+const CONTEXT_FIELDS = ['signal', 'log', 'notice', 'progress'];
+
+/** Throws `usage` for an operand that is not a text, and for an unknown or mistyped option or context. */
+export function assertCall(
+  name: keyof typeof SCHEMAS,
+  operands: readonly unknown[],
+  options: unknown,
+  context: unknown,
+): void {
   const wrong = (problem: string): UsageError => new UsageError('usage', `${name}: ${problem}`);
   if (!operands.every((one) => TEXT.accepts(one)))
     throw wrong('an input or a key is missing, or is not a text');
   if (typeof options !== 'object' || options === null) throw wrong('the options must be an object');
+  const isContext =
+    typeof context === 'object' &&
+    context !== null &&
+    !(context instanceof AbortSignal) &&
+    Object.keys(context).every((field) => CONTEXT_FIELDS.includes(field));
+  if (!isContext) throw wrong(`the context must be an object with some of ${CONTEXT_FIELDS.join(', ')}`);
   const schema: Record<string, Rule> = SCHEMAS[name];
   for (const [option, value] of Object.entries(options)) {
     const rule = Object.hasOwn(schema, option) ? schema[option] : undefined;
