@@ -2,7 +2,7 @@
  * Maps a time to a revision. etcd stores no times, but Kubernetes objects do: nodes and controllers renew their leases
  * every few seconds, and `managedFields` holds the time of an object's last change.
  */
-import { latin1 } from '../bytes/memory/order.ts';
+import { latin1, partitionPoint } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { itemsOf, membersOf } from '../format/kube/members.ts';
 import { decodeKubeValue } from '../format/kube/value.ts';
@@ -16,6 +16,10 @@ export interface DatedRevision {
   timeMs: number;
 }
 
+interface ClockEntry extends DatedRevision {
+  previous: ClockEntry | undefined;
+}
+
 /** The dated revisions on both sides of a time. */
 export interface TimeBracket {
   before: DatedRevision | undefined;
@@ -25,9 +29,34 @@ export interface TimeBracket {
 /** Maximum distance between two lease renewals at which other objects are not decoded. */
 const PRECISE_MS = 20_000;
 
+export const isLeaseKey = (key: string): boolean => key.includes('/leases/');
+
+/** Collects the times of the records, in the order of their revisions. */
+export class KubeClock {
+  /** For each length, the last entry of the rising sequence of that length that ends earliest. */
+  readonly #ends: ClockEntry[] = [];
+  #lastMs = 0;
+
+  add(revision: number, timeMs: number, isLease: boolean): void {
+    // A write can keep the old times of its object, so only a new time or a renewal dates a revision.
+    if (timeMs <= (isLease ? 0 : this.#lastMs)) return;
+    this.#lastMs = timeMs;
+    const length = partitionPoint(this.#ends, (one) => one.timeMs < timeMs);
+    if (this.#ends[length]?.timeMs === timeMs) return;
+    this.#ends[length] = { revision, timeMs, previous: this.#ends[length - 1] };
+  }
+
+  /** Returns the longest sequence of rising times. That drops the times of a node whose clock is wrong. */
+  dated(): DatedRevision[] {
+    const sequence: DatedRevision[] = [];
+    for (let one = this.#ends.at(-1); one; one = one.previous) sequence.push(one);
+    return sequence.toReversed();
+  }
+}
+
 /** Returns the last revision dated at or before `timeMs`, and the first one dated after it. */
 export async function bracketTime(rows: BackendView, timeMs: number, pacer: Pacer): Promise<TimeBracket> {
-  const byLeases = await bracket(rows, timeMs, pacer, (key) => key.includes('/leases/'));
+  const byLeases = await bracket(rows, timeMs, pacer, isLeaseKey);
   const { before, after } = byLeases;
   if (before && after && after.timeMs - before.timeMs <= PRECISE_MS) return byLeases;
   return await bracket(rows, timeMs, pacer, () => true);
@@ -39,16 +68,16 @@ async function bracket(
   pacer: Pacer,
   isDecoded: (key: string) => boolean,
 ): Promise<TimeBracket> {
-  const found: TimeBracket = { before: undefined, after: undefined };
+  const clock = new KubeClock();
   await eachRecord(rows, { pacer, report: () => {} }, (record, { value }) => {
-    if (record.isTombstone || !isDecoded(latin1(value, record.keyStart, record.keyEnd))) return true;
-    const timeMs = newestTimeOf(decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object);
-    // A write can keep the old times of its object, so only a new time dates a revision.
-    if (timeMs <= (found.before?.timeMs ?? 0)) return true;
-    found[timeMs > limitMs ? 'after' : 'before'] = { revision: record.main, timeMs };
-    return timeMs <= limitMs;
+    const key = latin1(value, record.keyStart, record.keyEnd);
+    if (record.isTombstone || !isDecoded(key)) return;
+    const { object } = decodeKubeValue(value.subarray(record.valueStart, record.valueEnd));
+    clock.add(record.main, newestTimeOf(object), isLeaseKey(key));
   });
-  return found;
+  const dated = clock.dated();
+  const count = partitionPoint(dated, (one) => one.timeMs <= limitMs);
+  return { before: dated[count - 1], after: dated[count] };
 }
 
 /** Returns the newest time at which the object was changed, or 0 if it has none. */

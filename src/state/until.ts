@@ -1,6 +1,6 @@
 /** Finds the revision that `--until` names. */
 import { showBytes } from '../bytes/memory/order.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, pathArgument } from '../bytes/text/shell.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { type EffectiveWal, type WalEntry } from '../member/effective-wal.ts';
@@ -62,16 +62,22 @@ export async function resolveInMember(
   const entries = (): Iterable<WalEntry> => wal?.entries({ after: 0, upTo: index }) ?? [];
   const isFromStart = wal !== undefined && wal.whyIncomplete === undefined;
   const point = await resolveUntil(until, { ...state, index, entries, isFromStart });
-  if (point.revision >= state.compactRevision || !(isFromStart || 'timeMs' in until)) return point;
-  // The records that a compaction has left do not show which revision was current at a time.
-  const wanted = 'timeMs' in until ? timeText(until.timeMs) : point.revision;
+  // The records that a compaction has left show neither the revision of a time, nor where a deletion began.
+  const searched =
+    'timeMs' in until
+      ? timeText(until.timeMs)
+      : 'deletedKey' in until
+        ? `before-delete:${until.deletedKey}`
+        : undefined;
+  if (point.revision >= state.compactRevision || !(isFromStart || searched)) return point;
+  const wanted = searched ?? String(point.revision);
   const source = isFromStart
     ? 'the WAL still holds it'
     : 'to rebuild it from a WAL or an older backup, add those to';
   throw new ToolError(
     'mvcc.compacted',
-    `${'timeMs' in until ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,
-    { hint: `${source}: etcdkit recover ${pathArgument(path)} --until ${wanted} -o earlier.db` },
+    `${searched ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,
+    { hint: `${source}: etcdkit recover ${pathArgument(path)} --until ${argument(wanted)} -o earlier.db` },
   );
 }
 

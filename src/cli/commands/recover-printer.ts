@@ -81,7 +81,11 @@ function nextStep(report: RecoverReport, command: string): string {
   const output = `-o ${pathArgument(freeName(report.paths[0]!))}`;
   if (lacksOnlyTail(report))
     return stepLines('To apply the last entries too', `${command} ${flagText('keep-tail')} ${output}`);
-  if (backup) return stepLines('To restore it', `${restoreCommand(backup.path, laterPaths)}${version}`);
+  const goal =
+    report.until === undefined
+      ? 'To restore it'
+      : 'For single objects or keys, use k8s extract or kv restore. To roll the whole cluster back';
+  if (backup) return stepLines(goal, `${restoreCommand(backup.path, laterPaths)}${version}`);
   const gaps = verdict === 'PARTIAL' ? 'Other members or backups as inputs may fill the gaps. ' : '';
   return stepLines(`${gaps}To write the backup`, `${command} ${output}`);
 }

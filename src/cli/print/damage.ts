@@ -2,25 +2,27 @@
 import { withCommas } from '../../bytes/text/humanize.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { describeWhere, type ErrorCode, type FindingSink } from '../../errors.ts';
+import { affectedBy, describeWhere, type ErrorCode, type FindingSink } from '../../errors.ts';
 import type { ExitStatus } from '../exit.ts';
 import { writeError } from '../output.ts';
 import { hintLines, wrapped } from './text.ts';
 
-/** Maximum number of findings printed for one code. The rest are only counted. */
-const SHOWN_FINDINGS = 1;
+/** Maximum number of notes printed for one code. Other findings are printed once. The rest are counted. */
+const SHOWN_NOTES = 3;
 
 export class DamageReport {
-  readonly #counts = new Map<ErrorCode, number>();
+  readonly #shownCounts = new Map<ErrorCode, number>();
+  readonly #hiddenCounts = new Map<ErrorCode, number>();
   #damageCount = 0;
 
   /** Prints a finding. Notes are printed too, but do not count as damage. */
   readonly sink: FindingSink = ({ severity, code, message, where }) => {
     if (countsAsDamage({ severity })) this.#damageCount++;
-    const count = (this.#counts.get(code) ?? 0) + 1;
-    this.#counts.set(code, count);
-    if (count > SHOWN_FINDINGS) return;
-    const label = severity === 'note' ? 'Note' : 'Damage';
+    const isShown = (this.#shownCounts.get(code) ?? 0) < (severity === 'note' ? SHOWN_NOTES : 1);
+    const counts = isShown ? this.#shownCounts : this.#hiddenCounts;
+    counts.set(code, (counts.get(code) ?? 0) + 1);
+    if (!isShown) return;
+    const label = severity === 'note' ? 'Note' : affectedBy({ code }) === 'call' ? 'Skipped' : 'Damage';
     writeError(wrapped('', `${label}: ${code}: ${message} [${describeWhere(where)}]`, 2));
   };
 
@@ -29,8 +31,7 @@ export class DamageReport {
    * If `check` is empty, no command is suggested.
    */
   finish(path: string, check = 'verify'): ExitStatus {
-    for (const [code, count] of this.#counts)
-      if (count > SHOWN_FINDINGS) writeError(`and ${withCommas(count - SHOWN_FINDINGS)} more of ${code}\n`);
+    for (const [code, count] of this.#hiddenCounts) writeError(`and ${withCommas(count)} more of ${code}\n`);
     if (this.#damageCount === 0) return 'good';
     const command = check === '' ? '' : `; to see all damage: etcdkit ${check} ${pathArgument(path)}`;
     writeError(hintLines(`only the readable data was shown${command}`));

@@ -1,8 +1,7 @@
 /** Formats the report of `k8s deleted`: the deletions by time, namespace and kind, and the commands that undo them. */
 import { plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { formatTime } from '../../../bytes/text/time.ts';
-import { registryRoot } from '../../../format/kube/registry.ts';
 import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspect/k8s/deleted.ts';
 import { flagText } from '../../flags.ts';
 import { Columns } from '../../print/columns.ts';
@@ -27,7 +26,7 @@ export function deletedText(
   const since = sinceMs === undefined ? '' : ` since ${secondText(sinceMs)}`;
   if (count === 0) {
     const end = newestMs === undefined ? '' : `; its last dated write is of ${secondText(newestMs)}`;
-    return wrapped('', `${path} shows no deletion${since}${end}`, 2) + compactionLines(report, sinceMs);
+    return wrapped('', `${path} shows no deletion${since}${end}`, 2) + compactionLines(report);
   }
   const names = [
     ...new Set(
@@ -46,8 +45,8 @@ export function deletedText(
     wrapped('', `${path}: ${plural(count, 'object')} deleted${when}${among}`, 2),
     table.head(),
     ...rows.map((row) => table.row(row)),
-    compactionLines(report, sinceMs),
     commandLines(report, isVerbose),
+    compactionLines(report),
   ].join('');
 }
 
@@ -69,26 +68,14 @@ function rowsOf({ namespace = '<none>', objects }: Incident, isVerbose: boolean)
 }
 
 /** Points to `recover` for an incident that is compacted, or for a time before the compaction. */
-function compactionLines(
-  { path, incidents, compactRevision, oldestMs, isLive, registryPrefix }: DeletedReport,
-  sinceMs: number | undefined,
-): string {
-  const compacted = incidents
-    .find(({ isCompacted }) => isCompacted)
-    ?.objects.find(({ isGenerated }) => !isGenerated);
-  const isBeyond = sinceMs === undefined ? incidents.length === 0 : sinceMs < (oldestMs ?? Infinity);
-  if (compactRevision <= 0 || (!compacted && !isBeyond)) return '';
+export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: DeletedReport): string {
+  if (!earlier) return '';
   const time = oldestMs === undefined ? '' : `, about ${secondText(oldestMs)}`;
-  const text = `The history is compacted up to revision ${compactRevision}${time}`;
-  if (!compacted && incidents.length > 0) return wrapped('', `${text}, so earlier deletions are not listed.`);
-  const until = compacted
-    ? compacted.revision - 1
-    : `before-delete:${registryRoot(registryPrefix)}namespaces/NAME`;
+  const goal = earlier.isNeeded ? 'what it has dropped' : 'a namespace that was deleted earlier';
   const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
-  return stepLines(
-    `${text}. To rebuild an earlier state from the WAL, add ${inputs}`,
-    `etcdkit recover ${isLive ? 'COPY' : pathArgument(path)} --until ${until} -o earlier.db`,
-  );
+  const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. To rebuild ${goal}, add ${inputs}`;
+  const [recover, extract] = earlier.commands;
+  return `${stepLines(text, recover)}  ${escapeControls(extract)}\n`;
 }
 
 function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean): string {

@@ -3,11 +3,11 @@ import { parseSince } from '../../../state/until-text.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
-import { writeNotice, writeReport } from '../../output.ts';
+import { writeError, writeNotice, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
-import { deletedEntries, deletedText } from './deleted-printer.ts';
+import { compactionLines, deletedEntries, deletedText } from './deleted-printer.ts';
 import { objectsOptions } from './input.ts';
 
 const FLAGS = {
@@ -47,6 +47,9 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
     await call.context(),
   );
   if (formatOf(call) === 'simple') writeReport(deletedText(report, { sinceMs, isVerbose }));
-  else print({ entries: deletedEntries(report), isList: true });
+  else {
+    print({ entries: deletedEntries(report), isList: true });
+    writeError(compactionLines(report));
+  }
   return damage.finish(path);
 }

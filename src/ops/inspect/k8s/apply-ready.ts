@@ -63,9 +63,16 @@ const MARKS_OF_CLUSTER = [
   'kubernetes.io/bootstrapping',
 ];
 
-/** Returns the reason to skip an object, or undefined if it should be applied. */
-export function reasonToLeaveOut(object: JsonObject, place: RegistryKey): string | undefined {
+/** Returns the reason to skip an object, or undefined if it should be applied. `isDeleted` is set if it was deleted later. */
+export function reasonToLeaveOut(
+  object: JsonObject,
+  place: RegistryKey,
+  { isDeleted = false } = {},
+): string | undefined {
   const { resource, kind } = place;
+  const { persistentVolumeReclaimPolicy: policy, claimRef } = membersOf(object['spec']);
+  if (isDeleted && kind === 'PersistentVolume' && policy === 'Delete' && claimRef !== undefined)
+    return 'its disk was deleted with it, by the reclaim policy Delete';
   const { name: ownName, labels, annotations, ownerReferences } = membersOf(object['metadata']);
   const marks = { ...membersOf(labels), ...membersOf(annotations) };
   const isClusters =

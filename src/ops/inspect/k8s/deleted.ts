@@ -7,11 +7,11 @@
 import { latin1, partitionPoint } from '../../../bytes/memory/order.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { parseRegistryKey, type RegistryKey } from '../../../format/kube/registry.ts';
+import { parseRegistryKey, type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
 import { decodeKubeValue } from '../../../format/kube/value.ts';
 import type { Context } from '../../../input/context.ts';
 import { deletionTimeOf } from '../../../state/deletion.ts';
-import { type DatedRevision, newestTimeOf } from '../../../state/kube-clock.ts';
+import { type DatedRevision, isLeaseKey, KubeClock, newestTimeOf } from '../../../state/kube-clock.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
 import { type KubeObjects, type ObjectsOptions, readObjects } from './objects.ts';
@@ -28,6 +28,8 @@ export interface DeletedOptions extends Omit<ObjectsOptions, 'revision' | 'until
 
 /** One deletion of a Kubernetes object. */
 export interface DeletedObject {
+  /** The key in etcd. */
+  key: string;
   /** Undefined for a cluster-scoped object. */
   namespace: string | undefined;
   kind: string;
@@ -73,8 +75,15 @@ export interface DeletedReport {
   newestMs: number | undefined;
   /** Whether the input is the directory of a running member. */
   isLive: boolean;
-  /** The `--etcd-prefix` of the API server. */
-  registryPrefix: string;
+  /** Set if the compaction has dropped a part of an incident, or of the time that was asked for. */
+  earlier: EarlierState | undefined;
+}
+
+/** The commands that rebuild the state before a compacted deletion, and write its manifests. */
+interface EarlierState {
+  /** Whether a listed incident needs them. Otherwise they have a placeholder for an unlisted namespace. */
+  isNeeded: boolean;
+  commands: [recover: string, extract: string];
 }
 
 /** Reads the deletions since the last compaction. Throws `kube.registry` and `kube.kind` like the other listings. */
@@ -106,16 +115,58 @@ export function findIncidents(
       return { ...incident, command: isReadable ? extractCommand(incident, input, options) : undefined };
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
+    const recent = incidents.filter(isRecent);
+    const compacted = recent.find(({ isCompacted }) => isCompacted);
+    const isBeyond = compactRevision > 0 && (options.sinceMs ?? 0) < (oldestMs ?? Infinity);
     return {
       path: state.path,
-      incidents: incidents.filter(isRecent),
+      incidents: recent,
       compactRevision,
       oldestMs,
       newestMs,
       isLive,
-      registryPrefix: objects.registryPrefix,
+      earlier:
+        compacted || isBeyond
+          ? earlierState(compacted, {
+              ...options,
+              input: isLive ? 'COPY' : input,
+              prefix: objects.registryPrefix,
+            })
+          : undefined,
     };
   });
+}
+
+/** The remaining records do not show when a compacted deletion began, so `recover` must find that by the key. */
+function earlierState(
+  incident: Incident | undefined,
+  { input, prefix, ...options }: DeletedOptions & { input: string; prefix: string },
+): EarlierState {
+  const namespace = incident ? incident.namespace : (options.namespace ?? 'NAME');
+  const first = incident?.objects.find(({ isGenerated }) => !isGenerated);
+  const key = first?.key ?? `${registryRoot(prefix)}namespaces/${namespace}`;
+  const wal = input === 'COPY' ? [] : flagsOf({ 'wal-dir': options.walDir });
+  const isPart = incident && !incident.isWholeNamespace;
+  const extract = [
+    'etcdkit k8s extract earlier.db',
+    isPart ? `${argument(first!.resource)} ${argument(first!.name)}` : [],
+    namespace === undefined ? [] : `-n ${argument(namespace)}`,
+    flagsOf({ 'registry-prefix': options.registryPrefix, 'encryption-config': options.encryptionConfig }),
+    '--apply-ready -o earlier',
+  ];
+  const recover = [
+    'etcdkit recover',
+    input,
+    wal,
+    `--until ${argument(`before-delete:${key}`)} -o earlier.db`,
+  ];
+  return { isNeeded: incident !== undefined, commands: [recover.flat().join(' '), extract.flat().join(' ')] };
+}
+
+function flagsOf(values: Record<string, string | undefined>): string[] {
+  return Object.entries(values).flatMap(([name, value]) =>
+    value === undefined ? [] : `--${name} ${argument(value)}`,
+  );
 }
 
 async function readDeletions(
@@ -137,32 +188,32 @@ async function readDeletions(
   for await (const { place, entry } of objects.chosen()) if (place.kind === 'Namespace') watch(entry.key);
   await eachRecord(rows, scan, (record, { value }) => {
     const key = latin1(value, record.keyStart, record.keyEnd);
-    hasLeases ||= record.version > 1 && key.includes('/leases/');
+    hasLeases ||= record.version > 1 && isLeaseKey(key);
     if (record.isTombstone || key.includes('/namespaces/')) watch(key);
   });
 
-  const clock: DatedRevision[] = [];
+  const times = new KubeClock();
   const found: DeletedObject[] = [];
   const lives = new Map<string, { request?: DeletedObject | undefined; isGenerated: boolean }>();
   const ended = new Map<string, DeletedObject[]>();
   await eachRecord(rows, scan, (record, { value }) => {
     const key = latin1(value, record.keyStart, record.keyEnd);
     const place = watched.get(key);
-    if (!place && (record.isTombstone || (hasLeases && !key.includes('/leases/')))) return;
+    if (!place && (record.isTombstone || (hasLeases && !isLeaseKey(key)))) return;
     const object = record.isTombstone
       ? undefined
       : decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object;
     const requestedMs = Date.parse(deletionTimeOf(object) ?? '') || undefined;
-    const timeMs = Math.max(newestTimeOf(object), requestedMs ?? 0);
-    if (timeMs > (clock.at(-1)?.timeMs ?? 0)) clock.push({ revision: record.main, timeMs });
+    times.add(record.main, Math.max(newestTimeOf(object), requestedMs ?? 0), isLeaseKey(key));
     if (!place) return;
     const life = lives.get(key) ?? { isGenerated: false };
-    if (object) life.isGenerated = reasonToLeaveOut(object, place) !== undefined;
+    if (object) life.isGenerated = reasonToLeaveOut(object, place, { isDeleted: true }) !== undefined;
     if (!life.request && (record.isTombstone || requestedMs !== undefined)) {
-      const time = { timeMs: requestedMs ?? clock.at(-1)?.timeMs, isTimeExact: requestedMs !== undefined };
       life.request = {
         ...describePlace(place),
-        ...time,
+        key: Buffer.from(key, 'latin1').toString(),
+        timeMs: requestedMs,
+        isTimeExact: requestedMs !== undefined,
         revision: record.main,
         endRevision: undefined,
         existsAgain: false,
@@ -180,7 +231,11 @@ async function readDeletions(
     for (const one of ended.get(key)!) one.existsAgain = false;
     lives.delete(key);
   });
-  for (const one of found) one.timeMs ??= clock[0]?.timeMs;
+  const clock = times.dated();
+  for (const one of found) {
+    const earlierCount = partitionPoint(clock, ({ revision }) => revision <= one.revision);
+    one.timeMs ??= clock[Math.max(0, earlierCount - 1)]?.timeMs;
+  }
   return { found, clock };
 }
 
@@ -237,9 +292,7 @@ function extractCommand(
     namespace === undefined ? [] : `-n ${argument(namespace)}`,
     `--rev ${revision}`,
     isWholeNamespace && !objects[0]!.existsAgain ? [] : '--deleted',
-    Object.entries(flags).flatMap(([name, value]) =>
-      value === undefined ? [] : `--${name} ${argument(value)}`,
-    ),
+    flagsOf(flags),
     `--apply-ready -o ${pathArgument(`${namespace ?? 'cluster'}-${revision}`)}`,
   ]
     .flat()

@@ -153,7 +153,11 @@ class ManifestWriter {
     const value = this.#objects.valueOf(stored);
     const { object, unknownFields = [] } = value;
     // For some objects, such as Events, the key alone shows that they are not needed.
-    const reason = this.#volumes && reasonToLeaveOut(object ?? { metadata: { name: place.name } }, place);
+    const reason =
+      this.#volumes &&
+      reasonToLeaveOut(object ?? { metadata: { name: place.name } }, place, {
+        isDeleted: this.#objects.isOnlyDeleted,
+      });
     if (reason !== undefined) return this.leaveOut(stored, reason);
     if (!object) return void this.unreadable.set(key, whyUnreadable(stored, value));
     this.#write(stored, object);

@@ -224,6 +224,11 @@ export class KubeObjects {
     return undefined;
   }
 
+  /** Whether only the objects that were deleted after the revision are selected. */
+  get isOnlyDeleted(): boolean {
+    return this.#options.deleted !== undefined;
+  }
+
   /** Returns whether the namespace, kind and name of an object are selected. */
   isChosen(place: RegistryKey): boolean {
     const { namespace = place.namespace, withNamespace, name = place.name } = this.#options;

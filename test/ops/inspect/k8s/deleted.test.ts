@@ -4,7 +4,16 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../../src/input/context.ts';
 import { findIncidents, type Incident } from '../../../../src/ops/inspect/k8s/deleted.ts';
-import { buildDatabase, deletion, type Pair, put, sealed, text } from '../../../store/database-builder.ts';
+import { extractObjects } from '../../../../src/ops/inspect/k8s/extract.ts';
+import {
+  buildDatabase,
+  compactedAt,
+  deletion,
+  type Pair,
+  put,
+  sealed,
+  text,
+} from '../../../store/database-builder.ts';
 import { runPrinted } from '../../../support/printed-command.ts';
 import { scratch } from '../../../support/scratch.ts';
 
@@ -109,4 +118,54 @@ test('dates a deletion that a finalizer has delayed by its removal', async (t) =
   });
   const records = [held, mapAt(3, 'b', 40), mapDeletedAt(4, 'a'), mapAt(5, 'c', 41)];
   assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(30)))), [['a']]);
+});
+
+test('ignores a lease from a node whose clock is ahead', async (t) => {
+  const leaseAt = (main: number, renewTime: string): Pair =>
+    put(main, `/registry/leases/kube-node-lease/n${main}`, {
+      value: text(JSON.stringify({ apiVersion: 'v1', kind: 'Lease', metadata: {}, spec: { renewTime } })),
+    });
+  const records = [
+    mapAt(2, 'a', 0),
+    leaseAt(3, '2026-03-03T09:00:00Z'),
+    leaseAt(4, timeAt(1)),
+    mapDeletedAt(5, 'a'),
+    leaseAt(6, timeAt(2)),
+  ];
+  assert.equal((await incidentsOf(t, records))[0]!.objects[0]!.timeMs, Date.parse(timeAt(1)));
+  assert.deepEqual(await incidentsOf(t, records, Date.parse(timeAt(30))), []);
+});
+
+test('does not offer a volume whose disk was deleted with it', async (t) => {
+  const volumeAt = (main: number, name: string, persistentVolumeReclaimPolicy: string): Pair => {
+    const spec = { persistentVolumeReclaimPolicy, claimRef: { name } };
+    const value = text(
+      JSON.stringify({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec }),
+    );
+    return put(main, `/registry/persistentvolumes/${name}`, { value });
+  };
+  const [incident] = await incidentsOf(t, [
+    volumeAt(2, 'gone', 'Delete'),
+    volumeAt(3, 'kept', 'Retain'),
+    deletion(4, '/registry/persistentvolumes/kept'),
+    deletion(5, '/registry/persistentvolumes/gone'),
+  ]);
+  const cwd = scratch(t);
+  runPrinted(incident!.command!, cwd);
+  assert.match(readdirSync(join(cwd, 'cluster-3')).join(), /^[^,]*kept[^,]*$/);
+});
+
+test('does not take the write that a compaction has left for the start of a deletion', async (t) => {
+  const path = join(scratch(t), 'backup.db');
+  const records = [objectAt(9, 'namespaces/shop', 'Namespace', { deletionTimestamp: timeAt(5) })];
+  const buckets = { meta: compactedAt({ scheduled: 9, finished: 9 }) };
+  writeFileSync(path, sealed(buildDatabase({ records, buckets })));
+  const options = { report: () => assert.fail() };
+  const { earlier } = await findIncidents(path, options, plainContext());
+  assert.match(earlier!.commands[0], / --until before-delete:\/registry\/namespaces\/shop /);
+  const until = { deletedKey: '/registry/namespaces/shop' };
+  await assert.rejects(
+    extractObjects(path, { ...options, until, directory: `${path}.out`, isApplyReady: true }, plainContext()),
+    { code: 'mvcc.compacted', hint: / --until before-delete:/ },
+  );
 });
