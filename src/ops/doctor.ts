@@ -9,7 +9,7 @@ import { verify } from '../check/verify.ts';
 import { ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
-import { hasAlarm } from '../host/doctor/checks/data.ts';
+import { findRevisionConflicts, hasAlarm } from '../host/doctor/checks/data.ts';
 import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf } from '../host/doctor/cluster.ts';
 import { diagnose, type Diagnosis, explainsExit } from '../host/doctor/diagnosis.ts';
 import {
@@ -76,6 +76,11 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   const early = diagnose(facts);
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
     await addHashes(facts, gathering, context);
+  const conflicts = findRevisionConflicts(facts);
+  if (conflicts.length > 0) {
+    const again = findRevisionConflicts(await gatherFacts(host, gathering));
+    facts.revisionConflicts = conflicts.filter((one) => again.includes(one));
+  }
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return reportOf(facts, diagnose(facts));

@@ -57,6 +57,14 @@ test('names a WAL directory that lies only in the container', async (t) => {
   );
 });
 
+test('names a listener with TLS that has no certificate', async (t) => {
+  const { causes } = await examine(t, pod('--listen-peer-urls=https://127.0.0.1:2380'));
+  assert.deepEqual(
+    causes.map(({ id }) => id),
+    ['tls-file'],
+  );
+});
+
 test('is undecided about sound files of another machine, and prints the last error without secrets', async (t) => {
   const line = JSON.stringify({
     level: 'fatal',

@@ -55,7 +55,7 @@ const CHECKS = [
     'certificate-expired',
   ],
   ['database-damaged', 'start', data.checkDatabase],
-  ['wal-damaged', 'cause', data.checkWalDamage, 'database-damaged'],
+  ['wal-damaged', 'cause', data.checkWalDamage, 'database-damaged', 'other-cluster'],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
   ['data-incompatible', 'start', data.checkStartObstacle, ...DAMAGE],
   ['diverged', 'cause', data.checkDivergence, ...IDENTITY, ...DAMAGE, 'entries-lost'],
@@ -72,7 +72,7 @@ const CHECKS = [
   ],
   ['peer-url-changed', 'cause', membership.checkPeerUrl, ...IDENTITY],
   ['no-quorum', 'cause', membership.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
-  ['client-url', 'cause', membership.checkClientUrls, ...CERTIFICATES, ...IDENTITY],
+  ['client-url', 'cause', membership.checkClientUrls, 'permissions', ...CERTIFICATES, ...IDENTITY],
   ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
   ['slow-disk', 'cause', machine.checkSlowDisk],
   ['killed', 'cause', data.checkKills],
@@ -98,7 +98,7 @@ export type CauseId = (typeof CHECKS)[number][0];
 export const CAUSE_IDS: readonly CauseId[] = CHECKS.map(([id]) => id);
 
 /** A cause or a warning of `doctor`, with its proof and its remedy. */
-export interface Cause extends Omit<HostFault, 'isWarning'> {
+export interface Cause extends Omit<HostFault, 'isWarning' | 'isCurrent'> {
   id: CauseId;
 }
 
@@ -124,8 +124,8 @@ export function diagnose(facts: HostFacts): Diagnosis {
     const result = check(facts);
     if (result && 'notChecked' in result) found.notChecked.push({ id, reason: result.notChecked });
     else if (result) {
-      const { isWarning, ...fault } = result;
-      const isLatent = effect === 'start' && serves;
+      const { isWarning, isCurrent, ...fault } = result;
+      const isLatent = effect === 'start' && serves && !isCurrent;
       const summary = isLatent ? `etcd may fail at its next start: ${fault.summary}` : fault.summary;
       (isWarning || isLatent || effect === 'warning' ? warnings : causes).push({
         id,

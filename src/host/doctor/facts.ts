@@ -34,6 +34,7 @@ import {
   type FileTimes,
   findDenials,
   findMissingFiles,
+  findUncreatable,
   readDiskSpace,
   readFileTimes,
 } from './storage.ts';
@@ -65,12 +66,16 @@ export interface HostFacts {
   pairs: PairFile[];
   denials: Denial[];
   missingFiles: string[];
+  /** Directories of the data that are absent, and that etcd's user may not create. */
+  uncreatable: string[];
   disks: DiskSpace[];
   data: MemberSummary;
   /** Set if the data is that of another member. `data` then has no member id. */
   copiedFrom: Member | undefined;
   nested: NestedMember | undefined;
   times: FileTimes;
+  /** The owner of the WAL in `times.newerSibling`. */
+  siblingMemberId: bigint | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;
@@ -95,6 +100,8 @@ export interface HostFacts {
   runs: LoggedRun[];
   /** Hashes at one revision, by member id. Absent if they were not compared. */
   hashes?: Map<bigint, RevisionHash>;
+  /** A sentence for each peer that has another revision after the same entry, in two readings. */
+  revisionConflicts?: string[];
   /** Whether the WAL confirms every key of the database. It is checked only if the hashes differ. */
   isConfirmedByWal?: boolean;
   /** A WAL with entries in the data directory, although `wal-dir` names another place. */
@@ -165,13 +172,19 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
       ...(isAdvertised ? settingList(host.settings, 'initial-advertise-peer-urls') : []),
     ]),
   ];
+  const times = readFileTimes(host);
+  const sibling = times.newerSibling && join(times.newerSibling, MEMBER_DIRECTORY);
   const local = {
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
+    uncreatable: findUncreatable(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
     strandedWalDir: findStrandedWal(paths),
-    times: readFileTimes(host),
+    times,
+    siblingMemberId: sibling
+      ? readMemberSummary({ memberDir: sibling, walDir: join(sibling, WAL_DIRECTORY) }).memberId
+      : undefined,
     copiedFrom,
   };
 

@@ -152,7 +152,17 @@ export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
   const move = (path: string): string => `mv ${pathArgument(path)} ${pathArgument(path + suffixOf(facts))}`;
   // A member that crash-loops can create its directory at any time.
   const moveMember = data.schema ? move(member) : `test ! -e ${pathArgument(member)} || ${move(member)}`;
-  return [step('Move the old data aside', moveMember, ...(hasOwnWal ? [move(walDir)] : []))];
+  return [
+    step('Move the old data aside', moveMember, ...(hasOwnWal ? [move(walDir)] : [])),
+    ...createSteps(facts),
+  ];
+}
+
+function createSteps({ uncreatable, host: { account } }: HostFacts): RemedyStep[] {
+  if (uncreatable.length === 0) return [];
+  const paths = uncreatable.map(pathArgument).join(' ');
+  const command = `install -d -m 700 -o ${account!.uid} -g ${account!.gids[0]} ${paths}`;
+  return [step('Create the directory that the user of etcd may not create', command)];
 }
 
 /** Returns the command that waits until the learner at this member's URL has caught up, and promotes it. */
@@ -186,7 +196,7 @@ export function replaceSteps(
       ),
     ];
   }
-  const obstacle = obstacleToReplacing(cluster);
+  const obstacle = isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
   if (obstacle !== undefined) {
     return [
       step(`Keep the files of this member: ${obstacle}. Run etcdkit doctor on the other hosts.`),
@@ -204,6 +214,19 @@ export function replaceSteps(
   );
   const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Returns whether all other members wait for the first start of this voter. They may have no leader without it. */
+function isAwaited({ data, ownUrls }: HostFacts, cluster: ClusterView | undefined): boolean {
+  const own = cluster?.own;
+  if (!own || own.isLearner || data.wal !== 'absent') return false;
+  const waiting = cluster.peers.filter(({ members }) =>
+    members!.some((one) => one.id === own.id && !hasStarted(one)),
+  );
+  return (
+    waiting.length === cluster.members.length - 1 &&
+    own.peerUrls.toSorted().join() === ownUrls.toSorted().join()
+  );
 }
 
 function rancherSteps(facts: HostFacts): RemedyStep[] {

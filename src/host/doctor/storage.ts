@@ -4,7 +4,7 @@ import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs
 import { basename, dirname, join } from 'node:path';
 import { isDirectory, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
 import type { PairFile } from '../certificates.ts';
-import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
+import { dataDirOf, type Host, hostWalDirOf, localPathIn, settingPath } from '../host.ts';
 import type { Account } from '../root.ts';
 import { settingList, settingText } from '../settings/launch.ts';
 
@@ -21,6 +21,8 @@ export interface Denial {
   permission: Permission;
   /** The owner and the mode, as in `0:0 with mode 700`. */
   owner: string;
+  /** Whether the mode gives the group any permission. */
+  isShared: boolean;
 }
 
 function statIfVisible(path: string): Stats | undefined {
@@ -70,10 +72,22 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
             part,
             permission,
             owner: `${stat.uid}:${stat.gid} with mode ${(stat.mode & 0o777).toString(8)}`,
+            isShared: (stat.mode & 0o070) !== 0,
           }
         : [];
     }),
   );
+}
+
+/** Returns the directories of the data that are absent, and that etcd's user may not create. */
+export function findUncreatable(host: Host): string[] {
+  const { account, view } = host;
+  if (!account || account.uid === 0 || view.mounts.length > 0) return [];
+  return [dataDirOf(host), settingPath(host, 'wal-dir')].flatMap((path) => {
+    if (path === undefined || accessError(path, constants.F_OK) !== 'ENOENT') return [];
+    const parent = nearestExisting(path);
+    return isGranted(statSync(parent), account, 'w') || isGrantedByAcl(parent, account, 'w') ? [] : path;
+  });
 }
 
 /** Returns the revocation lists and the keys for tokens that the settings name, and that do not exist. */

@@ -12,6 +12,8 @@ export interface HostFault {
   avoid?: string;
   /** Set if the fault does no harm now, although the check usually finds causes. */
   isWarning?: boolean;
+  /** Set if the fault does harm now, although the check usually finds what prevents a start. */
+  isCurrent?: boolean;
 }
 
 /** A fault, the reason why the check could not run, or undefined if there is no such fault. */

@@ -96,6 +96,17 @@ export const checkDatabase: HostCheck = (facts) => {
 export const checkWalDamage: HostCheck = (facts) => {
   const { data, own, host } = facts;
   const [committed = 0, applied = 0] = [own.metrics?.commitIndex, data.schema?.consistentIndex];
+  const isDeleted = data.wal === 'absent' && applied > 0 && facts.strandedWalDir === undefined;
+  if (own.metrics?.hasLeader && isDeleted && knownMembersOf(facts).length === 1)
+    return {
+      summary: 'the WAL is missing',
+      proof: [`etcd runs, but ${hostWalDirOf(host)} has no WAL`],
+      steps: [
+        step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`),
+        step('Restore it with etcdkit restore.'),
+      ],
+      avoid: 'Do not restart etcd before that: it would begin a new WAL, and skip the writes to it.',
+    };
   // The only voter commits its whole WAL once it leads, and the database was read before the metrics.
   const isBehind =
     own.metrics?.hasLeader && knownMembersOf(facts).length === 1 && committed > 0 && committed < applied;
@@ -133,6 +144,17 @@ export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' |
   );
 }
 
+/** Returns a sentence for each peer with another revision after the same entry. A write during a reading can cause one. */
+export function findRevisionConflicts(facts: HostFacts): string[] {
+  const own = facts.own.metrics;
+  if (!own || own.appliedIndex === 0) return [];
+  return (ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics }) =>
+    metrics?.appliedIndex === own.appliedIndex && metrics.revision !== own.revision
+      ? `after entry ${own.appliedIndex}, this member is at revision ${own.revision}, and ${nameOfMember(member!)} at ${metrics.revision}`
+      : [],
+  );
+}
+
 export const checkDivergence: HostCheck = (facts) => {
   const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const all = [...(facts.hashes ?? [])];
@@ -157,6 +179,18 @@ export const checkDivergence: HostCheck = (facts) => {
       proof: [`the others have the same cluster id and a leader, but ${later}`],
       steps: replaceSteps(facts, cluster),
       avoid: 'Do not start or wipe this member before you have decided which data is right.',
+    };
+  }
+  if (!differs && !isAlarmed && facts.revisionConflicts?.length) {
+    return {
+      summary: 'the members have different data',
+      proof: facts.revisionConflicts,
+      steps: [
+        step(
+          'If they were restored from different backups, restore all of them from one, as in docs/recovery/all-members-gone.md. Otherwise follow docs/recovery/corrupt-member.md.',
+        ),
+      ],
+      avoid: 'Do not let clients write meanwhile: each member answers with its own data.',
     };
   }
   if (!differs && !isAlarmed) {
@@ -184,7 +218,7 @@ export const checkDivergence: HostCheck = (facts) => {
   );
   const unresolved = step(
     differs || hashes.length < members.length
-      ? 'No majority shows the right data. Follow docs/recovery/corrupt-member.md.'
+      ? 'No majority shows the right data. Start any member that is down, and check again. Otherwise follow docs/recovery/corrupt-member.md.'
       : 'The hashes agree now. If the member that raised the alarm was replaced, clear it with etcdkit ctl --host alarm disarm.',
   );
   return {

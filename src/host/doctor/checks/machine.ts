@@ -1,5 +1,4 @@
 /** Checks of permissions, addresses, ports, locks and disks. */
-import { dirname } from 'node:path';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { dataDirOf, settingPath } from '../../host.ts';
@@ -7,7 +6,7 @@ import { knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Holder } from '../machine.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
-import type { DiskSpace } from '../storage.ts';
+import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 /** etcd allocates the next WAL segment at its start. */
@@ -32,10 +31,14 @@ export const checkPermissions: HostCheck = (facts) => {
   const trees = [dataDirOf(host), settingPath(host, 'wal-dir')]
     .flatMap((path) => (path === undefined ? [] : pathArgument(path)))
     .join(' ');
-  const [parents, files] = [pathsOf('parent').join(' '), pathsOf('file').join(' ')];
+  const files = pathsOf('file').join(' ');
+  // A mode for all users could expose the keys that only such a directory protects.
+  const enter = ({ path, isShared }: Denial): string[] =>
+    isShared
+      ? [`setfacl -m u:${uid}:x ${pathArgument(path)}`]
+      : [`chgrp ${gids[0]} ${pathArgument(path)}`, `chmod g+x ${pathArgument(path)}`];
   const commands = [
-    // A mode for all users could expose the keys that only such a directory protects.
-    ...(parents ? [`setfacl -m u:${uid}:x ${parents}`] : []),
+    ...denials.filter(({ part }) => part === 'parent').flatMap(enter),
     ...(pathsOf('data').length > 0
       ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`]
       : []),
@@ -54,6 +57,10 @@ export const checkPermissions: HostCheck = (facts) => {
       ...(facts.isRunning ? [] : restartSteps(facts)),
     ],
     avoid: 'Do not use mode 777: the files hold all secrets of the cluster.',
+    // etcd reads a key pair at each connection.
+    isCurrent:
+      (facts.own.clientFailures?.length ?? 0) > 0 &&
+      facts.pairs.some(({ path, keyPath }) => denials.some((one) => [path, keyPath].includes(one.path))),
   };
 };
 
@@ -149,7 +156,7 @@ export const checkFullDisk: HostCheck = (facts) => {
     holdsWal ? freeBytes + spareBytes < SEGMENT_BYTES : freeBytes < 1 << 20,
   );
   if (!full) return undefined;
-  const mount = `"$(df --output=target ${pathArgument(dirname(full.path))} | tail -1)"`;
+  const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
   return {
     summary: 'the disk of etcd is full',
     proof: [spaceLine(full), `etcd needs ${humanizeBytes(SEGMENT_BYTES)} for its next WAL segment`],

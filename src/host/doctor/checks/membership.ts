@@ -26,6 +26,7 @@ import { isUnspecified } from '../machine.ts';
 import {
   askPeerStep,
   ctlCommand,
+  doctorCommand,
   loginSteps,
   moveAsideSteps,
   promoteCommand,
@@ -162,6 +163,23 @@ export const checkWipedData: HostCheck = (facts) => {
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
   if (!cluster) return withoutPeers(facts);
+  const { newerSibling } = facts.times;
+  if (newerSibling !== undefined && facts.siblingMemberId === cluster.own!.id)
+    return {
+      summary: 'the settings name another directory than the one with the data of this member',
+      proof: [
+        `${hostWalDirOf(host)} has no data`,
+        `${newerSibling} has the WAL of ${nameOfMember(cluster.own!)}`,
+      ],
+      steps: [
+        step(`Correct the path in ${settingsPlace(host)}, and start etcd again.`),
+        step(
+          `If that data is old or damaged, move it out of ${dirname(newerSibling)} instead, and check again`,
+          doctorCommand(facts),
+        ),
+      ],
+      avoid: 'Do not delete that directory.',
+    };
   return {
     summary: 'this member has lost its data',
     proof: [

@@ -7,16 +7,15 @@ import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { isForHost } from '../../../format/tls/names.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
-import { initialMembersOf, settingList } from '../../settings/launch.ts';
+import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { knownMembersOf, ownIdOf, ownNameOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
-import { type HostCheck, notChecked } from './check.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const WARNING_DAYS = 30;
 
-/** The names of kubeadm for its certificates, by the names of their files. */
 /** The name of each pair's files in kubeadm, and its name in kubeadm's commands. */
 const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, name: string]>> = {
   server: ['server', 'etcd-server'],
@@ -109,6 +108,19 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
 
 const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
 
+/** Returns a sentence for each side that listens with TLS, and has neither a certificate nor `auto-tls`. */
+function unsetPairs({ host: { settings } }: HostFacts): string[] {
+  const sides = [
+    ['listen-client-urls', 'cert-file', 'auto-tls'],
+    ['listen-peer-urls', 'peer-cert-file', 'peer-auto-tls'],
+  ] as const;
+  return sides.flatMap(([urls, file, automatic]) => {
+    const url = settingList(settings, urls).find((one) => one.startsWith('https:'));
+    const isSet = settingText(settings, file) !== '' || isSwitchedOn(settings, automatic);
+    return url === undefined || isSet ? [] : `it listens on ${url}, but ${file} is not set`;
+  });
+}
+
 export const checkTlsFiles: HostCheck = (facts) => {
   if (facts.missingFiles.length > 0) {
     return {
@@ -118,10 +130,30 @@ export const checkTlsFiles: HostCheck = (facts) => {
       avoid: 'Do not remove the setting: it protects the cluster.',
     };
   }
+  const unset = unsetPairs(facts);
+  if (unset.length > 0) {
+    return {
+      summary: 'etcd listens with TLS, but has no certificate',
+      proof: unset,
+      steps: [
+        step(`Set the certificate and the key in ${settingsPlace(facts.host)}.`),
+        ...restartSteps(facts),
+      ],
+      avoid: 'Do not change the URLs to http: the traffic holds all secrets of the cluster.',
+      isWarning: facts.isRunning,
+    };
+  }
   const broken = facts.pairs.filter(({ problem }) => problem !== undefined);
-  const authorities = facts.pairs.flatMap(({ authorities: file, role }) =>
-    file?.problem === undefined || role === 'operator' ? [] : file,
-  );
+  const authorities = facts.pairs.flatMap((pair) => {
+    const file = pair.authorities;
+    if (!file || file.isHidden || pair.role === 'operator') return [];
+    const isEmpty = file.certificates.length === 0 && !isIdle(pair, facts);
+    return file.problem !== undefined
+      ? file
+      : isEmpty
+        ? { ...file, problem: 'it has no certificate in PEM format' }
+        : [];
+  });
   const hidden = facts.pairs.find(({ isHidden }) => isHidden);
   if (broken.length + authorities.length === 0)
     return hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`);
@@ -322,6 +354,18 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
   );
 }
 
+/** Clients may trust another CA than the one that etcd has for them, so only the CA of a client can show a fault. */
+function withoutClientCa({ pairs, nowMs }: HostFacts): CheckResult {
+  const server = pairs.find(({ role }) => role === 'server');
+  if (!server?.pem || !server.authorities) return undefined;
+  const known = pairs.flatMap(({ authorities }) => authorities?.certificates ?? []);
+  return chainTo(server.certificates, known, nowMs)
+    ? undefined
+    : notChecked(
+        `no CA of this host has signed ${server.path}; if clients reject it, append its intermediate CAs`,
+      );
+}
+
 export const checkCertificateMatch: HostCheck = (facts) => {
   const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongIssuers(facts)];
   const answers = facts.peers.filter(({ members }) => members);
@@ -332,7 +376,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.length > 0 &&
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
-  if (found.length === 0 && !hasWrongCa) return undefined;
+  if (found.length === 0 && !hasWrongCa) return withoutClientCa(facts);
 
   return {
     summary: hasWrongCa
