@@ -107,10 +107,11 @@ export async function mergeGardener(job: MergeJob, context: Context): Promise<Me
   const base = bases.find(({ damage }) => !damage) ?? bases[0];
   const merged =
     base && (await merge.build(base).catch((error: unknown) => merge.addDamage(error, base.file)));
+  merge.noteSalvage(merged ? base!.history.revision : 0);
   if (merged) return merged;
   const [first] = merge.findings;
   if (fallback === undefined) throw new CorruptError(first!.code, first!.message, first);
-  const message = `the deltas in ${job.folder} cannot be applied, because no full backup is readable`;
+  const message = `the deltas in ${job.folder} reach revision ${merge.lastRevision()}, but cannot be applied, because no full backup is readable`;
   merge.findings.push({ code: 'delta.gap', severity: 'lossy', message, where: { file: job.folder } });
   return { path: fallback, findings: merge.findings };
 }
@@ -128,6 +129,8 @@ class Merge {
   #lastUsedMs = 0;
   /** A sentence for each full backup that is unreadable or fails its SHA-256. */
   readonly #fullDamage: string[] = [];
+  /** The first of those full backups. */
+  #damagedFull: GardenerFile | undefined;
   /** The first contradiction between the files. */
   #conflict: string | undefined;
 
@@ -161,14 +164,30 @@ class Merge {
     );
   }
 
+  lastRevision(): number {
+    return furthestFile(this.#files, this.#limit.timeMs).revision;
+  }
+
+  /** Prints how to use a damaged full backup that would lead further than `revision`. */
+  noteSalvage(revision: number): void {
+    const full = this.#damagedFull;
+    if (!full || revision >= Math.min(this.lastRevision(), this.#limit.revision) || revision >= full.revision)
+      return;
+    this.#context.notice?.(
+      `to use what is left of ${full.path} with the deltas after it: recover that file alone, put the result under its name into a new folder with those deltas, and recover that folder`,
+    );
+  }
+
   /** Returns whether an earlier full backup is the better start. */
   isPassedOver({ file, history }: Base): boolean {
     return history.compactRevision > this.#limit.revision || isOvertaken(file, history, this.#files);
   }
 
   /** Records an error about the content of a file, and rethrows any other error. */
-  addDamage(error: unknown, { path }: GardenerFile): undefined {
+  addDamage(error: unknown, file: GardenerFile): undefined {
     if (!isDamage(error)) throw error;
+    this.#damagedFull ??= file;
+    const { path } = file;
     const { code, message } = error;
     const isOwn = error.where?.file === path;
     const text = isOwn ? message : `${path} is damaged: ${message}`;

@@ -62,11 +62,16 @@ export async function auditResult(
   context: Pick<AuditCase, 'pacer' | 'disk'> & { unreadable?: readonly string[] },
 ): Promise<Audit> {
   const { unreadable = [], pacer, disk } = context;
+  // A merged backup has such a gap in its origin record, which a salvage may not get.
+  const gaps = inputs
+    .flatMap(({ damage }) => (claim.source ? [] : damage))
+    .filter(({ code }) => code === 'delta.gap')
+    .map(({ message }): Loss => ({ kind: 'later-writes', message }));
   // One damaged file cannot confirm or contradict what was salvaged from it, and needs no second pass.
   if (!claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0)
     return {
       verdict: 'PARTIAL',
-      losses: [NO_SOURCE],
+      losses: [...gaps, NO_SOURCE],
       keys: [],
       limits: [],
       uncoveredCount: undefined,
@@ -76,7 +81,7 @@ export async function auditResult(
   using witnesses = await Witnesses.read(inputs, pacer);
   witnesses.unreadable.push(...unreadable);
   const { source: _, ...audit } = await auditClaim(claim, { witnesses, pacer, disk });
-  return audit;
+  return { ...audit, losses: [...gaps, ...audit.losses] };
 }
 
 type Setting = Pick<AuditCase, 'witnesses' | 'pacer' | 'disk'>;

@@ -517,3 +517,13 @@ test('recovers a folder that also has an empty file', async (t) => {
   const folder = folderOf(t, full(5), delta(6, 7), { stray: Buffer.alloc(0) });
   assert.equal((await recover([folder], {}, context)).revision, 7);
 });
+
+test('names the deltas that an unreadable full backup leaves unused', async (t) => {
+  const folder = folderOf(
+    t,
+    full(200, (bytes) => bytes.subarray(0, bytes.length - 8192)),
+    delta(201, 205),
+  );
+  const { losses } = await recover([folder], {}, context);
+  assert.match(losses.map(({ message }) => message).join('\n'), /reach revision 205, but cannot be applied/);
+});
