@@ -27,7 +27,7 @@ export interface BackupLayout {
 const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 /** A date, with or without a time of day. It is a lookahead, so that the digits of a host name hide no later date. */
 const DATE_AND_TIME =
-  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?([0-2]\d)[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?)?)(?!\d))/g;
+  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?([0-2]\d)(?:[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?|(?<=[01]\d|2[0-3])(?=h?\.[a-z])))?)(?!\d))/g;
 const DAY_MS = 86_400_000;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
@@ -112,7 +112,7 @@ export function isNamedAsBackup(path: string): boolean {
  */
 export function timeInName(path: string, modifiedMs = 0): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
-  const seconds = /-(1\d{9})(?:\.[^/]*)?$/.exec(name)?.[1];
+  const seconds = /[-_](1\d{9})(?:\d{3})?(?:\.[^/]*)?$/.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
   // The date of a folder without a time of day does not order the files in it.
   const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true }) ?? [];

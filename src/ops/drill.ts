@@ -191,7 +191,7 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
   for (const { path, reason, isKnown } of list.skipped)
     if (!isKnown && !isNamedAsText(basename(path))) context.notice?.(`${path} is skipped: ${reason}`);
   const own = newest && parseBackupName(basename(newest.path));
-  const higher = list.backups.find(({ path }) => {
+  const higher = list.backups.findLast(({ path }) => {
     const other = parseBackupName(basename(path));
     return own && other?.clusterId === own.clusterId && other.revision > own.revision;
   });

@@ -218,7 +218,7 @@ test('reads the usual formats of date in a name', () => {
     'etcd-2026-03-02.db': '2026-03-02T00:00:00',
     'etcd-20260302.db.gz': '2026-03-02T00:00:00',
     'etcd-2026-03-02-0915.db': '2026-03-02T09:15:00',
-    'etcd-2026030209.db': undefined,
+    'etcd-2026030229.db': undefined,
     'etcd-20260302091507.db': '2026-03-02T09:15:07',
     'etcd 2026-03-02 09:15:07.db': '2026-03-02T09:15:07',
     'prod-20240101-2026-03-02T09:15:07Z.snap': '2026-03-02T09:15:07',
@@ -314,4 +314,12 @@ test('does not quote a secret from a text file', async (t) => {
     Object.fromEntries(texts.map((text, i) => [`f${i}`, Buffer.from(text)])),
   );
   assert.doesNotMatch(JSON.stringify(await verifyAll([folder])), /hunter|KEY-1/);
+});
+
+test('reads a time with only the hour, and one in milliseconds', () => {
+  const names = ['etcd-2026-03-02-09.db', 'etcd-2026030209.db', 'etcd-1772442000000.db'];
+  assert.deepEqual(
+    new Set(names.map((name) => timeInName(name))),
+    new Set([Date.parse('2026-03-02T09:00Z')]),
+  );
 });

@@ -12,6 +12,7 @@ import { changeValue, writeBackup } from '../support/backup-series.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
+import { unwrapped } from '../support/text.ts';
 import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedImage } from './image.ts';
 
 const MANIFESTS = join(projectRoot(), 'packaging', 'nightly');
@@ -107,7 +108,7 @@ test('the CronJob finds 6 bad backups among 50, as the non-root user of the imag
 
   const { code, stdout, stderr } = await runJob(volumes);
   assert.equal(stderr, 'skipped /backups/night-51.db.part: temporary file\n');
-  const lines = stdout.trimEnd().split('\n');
+  const lines = unwrapped(stdout).trimEnd().split('\n');
   // The error page is not data of etcd.
   const summary = '50 backups: 44 good, 5 damaged, 1 unchecked';
   assert.deepEqual([code, lines.length, lines.at(-1)], [3, 51, summary]);
@@ -166,7 +167,10 @@ test('backups that only root can read raise alerts, until the patch for k3s is a
   writeBackup(backup, { revision: 2, ageHours: 2 });
   chmodSync(backup, 0o600);
   const { code, stdout } = await runJob(volumes);
-  assert.match(stdout, /^UNCHECKED .* permission denied\n1 backup: 0 good, 0 damaged, 1 unchecked\n$/);
+  assert.match(
+    unwrapped(stdout),
+    /^UNCHECKED .* permission denied\n1 backup: 0 good, 0 damaged, 1 unchecked\n$/,
+  );
   assert.equal(code, 1);
   assertAlerts(t, metricsIn(volumes), ['NoneGood', 'NotVerified', 'TooOld']);
 
