@@ -14,7 +14,10 @@ export function explainSpace(
   { isFull }: { isFull: boolean },
   redaction: Redaction,
 ): Content {
-  const { largest, sizeBytes, total, parts, rows } = space;
+  const { largest, total, rows } = space;
+  // The quota does not count the space behind the last page.
+  const parts = space.parts.filter(({ what }) => what !== 'preallocated');
+  const sizeBytes = parts.reduce((sum, { bytes }) => sum + bytes, 0);
   const share = (bytes: number): Markup =>
     markup`${Math.round((100 * bytes) / sizeBytes)} % of the database, ${sizeData(bytes)}`;
   const keyShare = largest ? bytesOf(largest) / sizeBytes : 0;

@@ -53,7 +53,8 @@ export function renderPage(
     ? markup`The first finding: ${redaction.finding(damage).message}.`
     : typeof space === 'object' && explainSpace(space, { isFull }, redaction);
   // A good second input is described in the section on the differences.
-  const inputs = other && other.verified.damageCount > 0 ? [verified, other.verified] : [verified];
+  const isRemarkable = other && other.verified.damageCount + verdictLimitsOf(other.verified).length > 0;
+  const inputs = isRemarkable ? [verified, other.verified] : [verified];
   const date = formatTime(Math.floor(nowMs / 1000) * 1000);
   const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
     <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
