@@ -90,7 +90,7 @@ export async function compareMembers(
   context: CallContext = {},
 ): Promise<compare.CompareReport> {
   assertCall('compareMembers', operandsOf(inputs), options, context);
-  return await compare.compareMembers(inputs, contextOf(options, context));
+  return await compare.compareMembers(listOf(inputs), contextOf(options, context));
 }
 
 /** The flags of `upgrade check`. */

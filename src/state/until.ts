@@ -61,7 +61,6 @@ export async function resolveInMember(
   const index = stored ? indexOf(stored, 'consistent_index') : 0;
   const entries = (): Iterable<WalEntry> => wal?.entries({ after: 0, upTo: index }) ?? [];
   const isFromStart = wal !== undefined && wal.whyIncomplete === undefined;
-  const point = await resolveUntil(until, { ...state, index, entries, isFromStart });
   // The records that a compaction has left show neither the revision of a time, nor where a deletion began.
   const searched =
     'timeMs' in until
@@ -69,6 +68,18 @@ export async function resolveInMember(
       : 'deletedKey' in until
         ? `before-delete:${until.deletedKey}`
         : undefined;
+  const commandFor = (wanted: string): string =>
+    `etcdkit recover ${pathArgument(path)} --until ${argument(wanted)} -o earlier.db`;
+  const point = await resolveUntil(until, { ...state, index, entries, isFromStart }).catch(
+    (error: unknown) => {
+      const isMissing = error instanceof ToolError && error.code === 'recover.until';
+      if (!isMissing || searched === undefined || state.compactRevision <= 0) throw error;
+      throw notFound(
+        error.message,
+        `if it is compacted, add a WAL or an older backup to: ${commandFor(searched)}`,
+      );
+    },
+  );
   if (point.revision >= state.compactRevision || !(isFromStart || searched)) return point;
   const wanted = searched ?? String(point.revision);
   const source = isFromStart
@@ -77,7 +88,7 @@ export async function resolveInMember(
   throw new ToolError(
     'mvcc.compacted',
     `${searched ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,
-    { hint: `${source}: etcdkit recover ${pathArgument(path)} --until ${argument(wanted)} -o earlier.db` },
+    { hint: `${source}: ${commandFor(wanted)}` },
   );
 }
 

@@ -3,6 +3,7 @@
  * (tablewriter v0.0.5) and box-drawing characters from 3.7 (tablewriter v1.1). Cells never wrap; the widest are
  * truncated to fit the terminal.
  */
+import { escapeControls } from '../../bytes/text/go-text.ts';
 import type { SupportedVersion } from '../../store/versions.ts';
 import { ETCDUTL_TRAITS } from '../style.ts';
 import { cellText, type ReportEntry, type Report } from './report.ts';
@@ -113,7 +114,7 @@ export function measure(
 }
 
 export const cellsOf = (entry: ReportEntry): string[] =>
-  entry.filter((item) => item.column !== undefined).map((item) => cellText(item));
+  entry.filter((item) => item.column !== undefined).map((item) => escapeControls(cellText(item)));
 
 /** Shrinks the widest columns until the table fits. */
 function narrow(widths: number[], width: number): void {

@@ -97,7 +97,7 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
   const lines = shown.map(({ namespace, isWholeNamespace, objects, isCompacted, command }) => {
     const place = namespace === undefined ? 'outside of namespaces' : `in ${namespace}`;
     const what = isWholeNamespace
-      ? `the namespace ${namespace}`
+      ? `the namespace ${namespace}${others.some((one) => one.namespace === namespace) ? ', without the objects that have their own command' : ''}`
       : `what was deleted ${place} since ${timeText(objects[0]!)}`;
     const wait =
       isWholeNamespace && objects[0]!.endRevision === undefined

@@ -109,9 +109,7 @@ export function findIncidents(
       const first = (group.isWholeNamespace ? undefined : needed[0]) ?? group.objects[0]!;
       const isCompacted = needed.some((one) => one.revision <= compactRevision);
       const incident = { ...group, revision: Math.max(first.revision - 1, compactRevision), isCompacted };
-      const isReadable = needed.some(
-        (one) => one.revision > compactRevision || one.endRevision === undefined,
-      );
+      const isReadable = needed.some((one) => (one.endRevision ?? Infinity) > compactRevision);
       return { ...incident, command: isReadable ? extractCommand(incident, input, options) : undefined };
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
@@ -149,7 +147,7 @@ function earlierState(
   const isPart = incident && !incident.isWholeNamespace;
   const extract = [
     'etcdkit k8s extract earlier.db',
-    isPart ? `${argument(first!.resource)} ${argument(first!.name)}` : [],
+    isPart ? argument(first!.resource) : [],
     namespace === undefined ? [] : `-n ${argument(namespace)}`,
     flagsOf({ 'registry-prefix': options.registryPrefix, 'encryption-config': options.encryptionConfig }),
     '--apply-ready -o earlier',
@@ -180,7 +178,7 @@ async function readDeletions(
   const watched = new Map<string, RegistryKey>();
   const watch = (key: string): void => {
     const place = parseRegistryKey(Buffer.from(key, 'latin1').toString(), objects.registryPrefix);
-    if (place && objects.isChosen(place) && (kind !== undefined || !EXPIRING.includes(place.resource)))
+    if (place && objects.isChosen(place) && (kind !== undefined || !isExpiring(place)))
       watched.set(key, place);
   };
   let hasLeases = false;
@@ -238,6 +236,10 @@ async function readDeletions(
   }
   return { found, clock };
 }
+
+/** A custom resource can have the same name in another group. */
+const isExpiring = ({ resource, kind, group }: RegistryKey): boolean =>
+  EXPIRING.includes(resource) && (kind !== undefined || !group);
 
 function describePlace({
   namespace,

@@ -1,13 +1,17 @@
 /** `k8s extract`: writes objects to a new directory, one manifest file per object. */
 import { type StagedDirectory, stageDirectory } from '../../../bytes/disk/staging.ts';
+import { latin1 } from '../../../bytes/memory/order.ts';
+import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, findingOf } from '../../../errors.ts';
 import { servedDefinition } from '../../../format/kube/definition.ts';
 import { membersOf } from '../../../format/kube/members.ts';
-import type { RegistryKey } from '../../../format/kube/registry.ts';
-import type { KubeValue } from '../../../format/kube/value.ts';
+import { type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
+import { decodeKubeValue, type KubeValue } from '../../../format/kube/value.ts';
 import { toYaml } from '../../../format/kube/yaml.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
 import type { Context } from '../../../input/context.ts';
+import { encodeRevision } from '../../../store/mvcc/record.ts';
+import { eachRecord, type TakeRecord } from '../../../store/mvcc/records.ts';
 import { assertAbsentOrEmpty } from '../../output-path.ts';
 import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
 import { manifestName } from './manifest-name.ts';
@@ -69,7 +73,7 @@ export async function extractObjects(
   using staged = stageDirectory(context.disk, directory);
   const chosen = { ...options, withNamespace: kind === undefined };
   const report = await readObjects(path, chosen, context, (objects) =>
-    writeManifests(objects, staged, options),
+    writeManifests(objects, staged, options, context),
   );
   if (report.fileCount > 0) staged.commit();
   return report;
@@ -79,15 +83,22 @@ async function writeManifests(
   objects: KubeObjects,
   staged: StagedDirectory,
   { directory, isApplyReady }: ExtractOptions,
+  { signal, notice }: Context,
 ): Promise<ExtractReport> {
   const { state } = objects;
   await state.assertDigest().catch((error: unknown) => {
     if (!(error instanceof CorruptError)) throw error;
     state.report(findingOf(error));
   });
-  const writer = new ManifestWriter(objects, staged, isApplyReady ? await readVolumes(objects) : undefined);
+  const writer = new ManifestWriter(
+    objects,
+    staged,
+    isApplyReady ? await readVolumes(objects, new Pacer({ signal })) : undefined,
+  );
   for await (const object of objects.chosen()) writer.add(object);
   for (const object of objects.recreated) writer.leaveOut(object, 'it exists again');
+  for (const name of writer.taken)
+    notice?.(`another claim has the volume ${name} now, so the restored claim gets an empty one`);
   const { fileCount, leftOut, unreadable, claimed, unknownFields } = writer;
   return {
     directory,
@@ -104,18 +115,44 @@ async function writeManifests(
 interface Volumes {
   /** Names of the volumes with the reclaim policy `Retain`. */
   kept: Set<string>;
+  /** Names of the retained volumes that another claim has bound since. */
+  taken: Set<string>;
   /** Volumes whose policy is unknown, by name. */
   unreadable: Map<string, Unreadable>;
 }
 
-async function readVolumes(objects: KubeObjects): Promise<Volumes> {
-  const volumes: Volumes = { kept: new Set(), unreadable: new Map() };
+/** A volume can be retained, or given to another claim, after the revision. So its last version decides. */
+async function readVolumes(objects: KubeObjects, pacer: Pacer): Promise<Volumes> {
+  const { state, registryPrefix } = objects;
+  const root = `${registryRoot(registryPrefix)}persistentvolumes/`;
+  const later = new Map<string, JsonObject | undefined>();
+  const take: TakeRecord = (record, { value }) => {
+    const key = latin1(value, record.keyStart, record.keyEnd);
+    if (record.isTombstone || !key.startsWith(root)) return;
+    later.set(
+      key.slice(root.length),
+      decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object,
+    );
+  };
+  await eachRecord(state.newestRows, { pacer, report: () => {} }, take, {
+    from: encodeRevision(state.revision + 1, 0),
+  });
+
+  const volumes: Volumes = { kept: new Set(), taken: new Set(), unreadable: new Map() };
+  const claimOf = (volume: JsonObject): string | undefined => {
+    const { namespace, name } = membersOf(membersOf(volume['spec'])['claimRef']);
+    return name === undefined ? undefined : JSON.stringify([namespace, name]);
+  };
   for await (const stored of objects.ofKind('PersistentVolume')) {
     const { name } = stored.place;
     const value = objects.valueOf(stored);
-    if (!value.object) volumes.unreadable.set(name, whyUnreadable(stored, value));
-    else if (membersOf(value.object['spec'])['persistentVolumeReclaimPolicy'] === 'Retain')
-      volumes.kept.add(name);
+    const last = later.get(name) ?? value.object;
+    if (!last) volumes.unreadable.set(name, whyUnreadable(stored, value));
+    else if (membersOf(last['spec'])['persistentVolumeReclaimPolicy'] === 'Retain') {
+      const isTaken = value.object && claimOf(last) !== undefined && claimOf(last) !== claimOf(value.object);
+      if (isTaken) volumes.taken.add(name);
+      else volumes.kept.add(name);
+    }
   }
   return volumes;
 }
@@ -136,6 +173,7 @@ class ManifestWriter {
   readonly leftOut = new Map<string, LeftOut>();
   readonly unreadable = new Map<string, Unreadable>();
   readonly claimed: string[] = [];
+  readonly taken: string[] = [];
   readonly unknownFields = new Set<string>();
   readonly #objects: KubeObjects;
   readonly #staged: StagedDirectory;
@@ -189,6 +227,7 @@ class ManifestWriter {
     const name = kind === 'PersistentVolumeClaim' ? membersOf(spec)['volumeName'] : undefined;
     if (typeof name !== 'string') return;
     if (volumes.kept.has(name)) this.claimed.push(name);
+    if (volumes.taken.has(name)) this.taken.push(name);
     // The claim has lost the name of a volume that may still hold its data.
     const volume = volumes.unreadable.get(name);
     if (volume) this.unreadable.set(volume.key, volume);

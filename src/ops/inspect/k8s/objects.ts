@@ -78,7 +78,9 @@ export async function readObjects<T>(
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     const { registryPrefix = await findRegistryPrefix(state.rows, pacer) } = options;
     if (options.registryPrefix === undefined && registryPrefix !== REGISTRY_PREFIX)
-      context.notice?.(`reading the objects under ${registryPrefix}`);
+      context.notice?.(
+        `reading the objects under ${registryPrefix}${registryPrefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
+      );
     const root = Buffer.from(registryRoot(registryPrefix));
     const range = { from: root, to: prefixEnd(root) };
     using directory = await KeyDirectory.read(state.rows, {
@@ -93,6 +95,8 @@ export async function readObjects<T>(
     );
   });
 }
+
+const OPENSHIFT_NOTE = "; OpenShift's own objects, such as routes, need --registry-prefix /openshift.io";
 
 interface Selection extends ObjectsOptions {
   registryPrefix: string;

@@ -169,3 +169,29 @@ test('does not take the write that a compaction has left for the start of a dele
     { code: 'mvcc.compacted', hint: / --until before-delete:/ },
   );
 });
+
+test('gives a claim its volume back if that was retained after the revision, and is still free', async (t) => {
+  const stored = (main: number, key: string, kind: string, spec: object): Pair => {
+    const metadata = { name: key.split('/').at(-1) };
+    return put(main, `/registry/${key}`, {
+      value: text(JSON.stringify({ apiVersion: 'v1', kind, metadata, spec })),
+    });
+  };
+  const volumeAt = (main: number, policy: string, name: string): Pair =>
+    stored(main, 'persistentvolumes/pv', 'PersistentVolume', {
+      persistentVolumeReclaimPolicy: policy,
+      claimRef: { namespace: 'shop', name },
+    });
+  const keptWith = async (last: Pair): Promise<readonly string[]> => {
+    const path = join(scratch(t), 'backup.db');
+    const claim = stored(3, 'persistentvolumeclaims/shop/data', 'PersistentVolumeClaim', {
+      volumeName: 'pv',
+    });
+    writeFileSync(path, sealed(buildDatabase({ records: [volumeAt(2, 'Delete', 'data'), claim, last] })));
+    const options = { namespace: 'shop', revision: 3, directory: `${path}.out`, isApplyReady: true };
+    return (await extractObjects(path, { ...options, report: () => assert.fail() }, plainContext()))
+      .keptVolumes;
+  };
+  assert.deepEqual(await keptWith(volumeAt(4, 'Retain', 'data')), ['pv']);
+  assert.deepEqual(await keptWith(volumeAt(4, 'Retain', 'other')), []);
+});
