@@ -4,6 +4,7 @@ import { flatten, REVOCATION } from '../check/agreement/writes.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
 import type { RevisionRange } from './ranges.ts';
 import { writeIn } from './shared-history.ts';
+import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 
 /** Data that is lost or may be lost. */
 export interface Loss {
@@ -121,15 +122,13 @@ export function* namedKeys(entries: Iterable<WalEntry>, doubt: Uncertainty): Gen
   }
 }
 
-/** Yields each key or range once. */
+/** Yields each key or range once. Keys can number millions, so only their hashes are kept. */
 export function* distinct(...lists: Array<Iterable<AffectedKey>>): Generator<AffectedKey> {
-  const seen = new Set<string>();
-  for (const list of lists) {
-    for (const affected of list) {
-      const { key, rangeEnd = new Uint8Array() } = affected;
-      const identity = `${key.length} ${latin1(key)}${latin1(rangeEnd)}`;
-      if (!seen.has(identity)) yield affected;
-      seen.add(identity);
-    }
-  }
+  const [keys, ranges] = [new KeyTable(RECORD_START), new Set<string>()];
+  const isNew = ({ key, rangeEnd }: AffectedKey): boolean => {
+    if (!rangeEnd?.length) return keys.find(key, 0, key.length) && keys.isNew;
+    const countBefore = ranges.size;
+    return ranges.add(`${key.length} ${latin1(key)}${latin1(rangeEnd)}`).size > countBefore;
+  };
+  for (const list of lists) for (const affected of list) if (isNew(affected)) yield affected;
 }
