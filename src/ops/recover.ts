@@ -162,6 +162,8 @@ type OpenedOptions = RecoverOptions & { unreadable?: readonly string[]; skipped?
 export interface Recovery extends Disposable {
   report: RecoverReport;
   affectedKeys(): Iterable<AffectedKey>;
+  /** Frees memory for `write`. `affectedKeys` must not be called afterwards. */
+  releaseKeys(): void;
   /** Writes and verifies the backup. `command` is stored in its origin record. */
   write(staged: StagedFile, command: string): Promise<WrittenBackup>;
   /** Throws `backup.changing` if an input has changed since it was opened. */
@@ -182,15 +184,16 @@ export async function recoverOpened(
   using staged = stagedList<StagedFile>();
   const stage = (path: string): StagedFile =>
     staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
+  const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), report.losses);
+  if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
+  recovery.releaseKeys();
   if (options.output !== undefined) {
     const { sizeBytes, sha256 } = await recovery.write(stage(options.output), 'recover');
     report.backup = { path: options.output, sizeBytes, sha256 };
   }
-  const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), report.losses);
-  if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
   recovery.assertUnchanged();
   // The backup is committed last, so it never exists without its list of losses.
-  commitAllNew(staged.toReversed());
+  commitAllNew(staged);
   return { ...report, tookMs: performance.now() - began };
 }
 
@@ -260,6 +263,7 @@ export async function openRecovery(
     return {
       report,
       affectedKeys,
+      releaseKeys: plan.releaseKeys,
       write,
       assertUnchanged,
       [Symbol.dispose]: () => recoveryInputs[Symbol.dispose](),

@@ -1,4 +1,5 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
+import { collectGarbage } from '../bytes/memory/garbage.ts';
 import { latin1, fromLatin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { damageBetween } from '../check/agreement/writes.ts';
@@ -23,6 +24,9 @@ import { addedRecords, type Replayed } from './replay-to.ts';
 import type { BehindGap } from './salvage/behind-gap.ts';
 import type { Salvaged } from './salvage/salvage.ts';
 
+/** Number of keys from which their index is worth a garbage collection. */
+const MANY_KEYS = 100_000;
+
 export interface LossReport {
   sources: SourceCount[];
   losses: Loss[];
@@ -31,6 +35,8 @@ export interface LossReport {
    * first entry whose outcome is unknown.
    */
   affectedKeys: (guessedIndex?: number) => Iterable<AffectedKey>;
+  /** Frees the index of a salvage. `affectedKeys` must not be called afterwards. */
+  releaseKeys: () => void;
   /** Damage that caused no loss by itself, and other facts for the operator. */
   warnings: string[];
 }
@@ -91,6 +97,11 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   return {
     sources: await countSources(result, inputs),
     losses,
+    releaseKeys() {
+      if (!salvaged || salvaged.keys.size < MANY_KEYS) return;
+      salvaged.keys.clear();
+      collectGarbage();
+    },
     *affectedKeys(guessedIndex = Infinity) {
       if (salvaged) yield* uncertainKeys(salvaged, databases);
       const unrebuilt = (salvaged?.unapplied ?? []).map(({ after, upTo }) => wal.entriesIn(after, upTo));

@@ -65,8 +65,8 @@ export class KeyIndex implements KeysToSort {
   sub = 0;
   isNewest = false;
 
-  readonly #arena = new KeyArena();
-  readonly #older = new OlderRevisions();
+  #arena = new KeyArena();
+  #older = new OlderRevisions();
   readonly #chunks: Chunk[] = [];
   readonly #unused: number[] = [];
   readonly #factors = secretFactors();
@@ -83,6 +83,16 @@ export class KeyIndex implements KeysToSort {
   /** Number of indexed revisions. */
   get revisionCount(): number {
     return this.size + this.#older.count;
+  }
+
+  /** Drops all keys, and their memory. */
+  clear(): void {
+    this.#arena = new KeyArena();
+    this.#older = new OlderRevisions();
+    this.#slots = new Uint32Array(FIRST_SLOTS);
+    this.#sorted = this.#dead = undefined;
+    this.#chunks.length = this.#unused.length = 0;
+    this.size = this.deadCount = this.idCount = 0;
   }
 
   #select(id: number): void {
