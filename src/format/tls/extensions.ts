@@ -23,9 +23,9 @@ const KNOWN_OIDS = [14, 15, 17, 19, 30, 31, 32, 33, 35, 36, 37, 54];
 const CONSTRAINED_TAGS = [0x81, TAG.dns, 0x86, TAG.ip];
 
 /** Splits DER into its elements. Throws `RangeError` if it is malformed. */
-function elementsOf(bytes: Buffer | undefined): DerElement[] {
+function elementsOf(bytes: Buffer = Buffer.alloc(0)): DerElement[] {
   const elements: DerElement[] = [];
-  for (let at = 0; bytes && at < bytes.length;) {
+  for (let at = 0; at < bytes.length;) {
     const [tag, first] = [bytes.readUInt8(at), bytes.readUInt8(at + 1)];
     const lengthSize = first < 0x80 ? 0 : first - 0x80;
     const start = at + 2 + lengthSize;
