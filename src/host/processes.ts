@@ -1,7 +1,7 @@
 /** Reads processes and TCP sockets from Linux's `/proc`. A process that has ended or is hidden counts as absent. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
-import { endianness } from 'node:os';
+import { endianness, uptime } from 'node:os';
 
 export interface SocketEnd {
   /** An IPv4 address, also if the socket maps it to IPv6, or an IPv6 address. */
@@ -17,6 +17,8 @@ export interface TcpSocket {
 }
 
 const LISTEN_STATE = '0A';
+/** Index of `starttime` in `/proc/PID/stat`, counted after the name of the program. */
+const START_FIELD = 19;
 
 function orNothing<T>(read: () => T): T | undefined {
   try {
@@ -50,6 +52,12 @@ export const hasMemberOpen = (pid: number): boolean =>
 export function describeProcess(pid: number | undefined): string {
   const name = pid === undefined ? undefined : readProcessFile(`/proc/${pid}/comm`)?.trim();
   return name === undefined ? 'another process' : `process ${pid} (${name})`;
+}
+
+/** Returns the start of a process in milliseconds since 1970, or NaN. The kernel counts it in hundredths of a second. */
+export function startTimeOf(pid: number): number {
+  const fields = readProcessFile(`/proc/${pid}/stat`)?.split(') ').at(-1)!.split(' ');
+  return Date.now() - uptime() * 1000 + Number(fields?.[START_FIELD]) * 10;
 }
 
 /** Returns the sockets of this network namespace, or undefined if the system does not list them. */

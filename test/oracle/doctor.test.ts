@@ -303,3 +303,14 @@ test('names a client port that rejects only the API server', { skip: fullOnly ||
   const report = await examine(a);
   assert.deepEqual(report.causes, ['client-url'], report.text);
 });
+
+test('only warns of TLS edits that a running etcd has not loaded', { skip: fullOnly || skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  a.configure({ 'peer-cert-file': `${PKI}/none.crt` });
+  await assertNoAlarm(a, ['tls-file']);
+  a.configure({ 'peer-cert-file': `${PKI}/peer.crt` });
+  cpSync(a.path(`${PKI}/peer.crt`), a.path(`${PKI}/ca.crt`));
+  await assertNoAlarm(a, ['certificate-mismatch']);
+  await a.issue('server', { names: ['other.example'] });
+  assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
+});

@@ -125,7 +125,7 @@ export function diagnose(facts: HostFacts): Diagnosis {
     if (result && 'notChecked' in result) found.notChecked.push({ id, reason: result.notChecked });
     else if (result) {
       const { isWarning, isCurrent, ...fault } = result;
-      const isLatent = effect === 'start' && serves && !isCurrent;
+      const isLatent = effect === 'start' ? serves && !isCurrent : isUnloaded(facts, id, check);
       const summary = isLatent ? `etcd may fail at its next start: ${fault.summary}` : fault.summary;
       (isWarning || isLatent || effect === 'warning' ? warnings : causes).push({
         id,
@@ -142,6 +142,14 @@ export function diagnose(facts: HostFacts): Diagnosis {
   }
   const verdict = causes.length > 0 ? 'CAUSE FOUND' : facts.own.health?.isHealthy ? 'HEALTHY' : 'UNDECIDED';
   return { verdict, ...found };
+}
+
+/** Returns whether a fault of TLS lies only in an edit that the healthy process has not loaded. */
+function isUnloaded(facts: HostFacts, id: string, check: HostCheck): boolean {
+  const { loaded, own } = facts;
+  if (!loaded || !own.health?.isHealthy || !(CERTIFICATES as readonly string[]).includes(id)) return false;
+  const result = check({ ...facts, ...loaded });
+  return result === undefined || 'notChecked' in result;
 }
 
 /** Returns whether the causes show why etcd exits, so that its files need no full check. */

@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDirectory, listNames } from '../../bytes/disk/directory.ts';
+import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -14,8 +14,9 @@ import type { MinorVersion } from '../../store/versions.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
+import { startTimeOf } from '../processes.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
-import { type MachineFacts, readHostVersion, readMachine } from './machine.ts';
+import { type MachineFacts, readHostVersion, readMachine, readRunningHost } from './machine.ts';
 import {
   type ProbeAccess,
   askClientPort,
@@ -66,6 +67,8 @@ export interface HostFacts {
   pairs: PairFile[];
   denials: Denial[];
   missingFiles: string[];
+  /** The same for the running process, which ignores later edits of its settings and CA files. */
+  loaded: Pick<HostFacts, 'host' | 'pairs' | 'missingFiles'> | undefined;
   /** Directories of the data that are absent, and that etcd's user may not create. */
   uncreatable: string[];
   disks: DiskSpace[];
@@ -177,6 +180,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const local = {
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
+    loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),
     uncreatable: findUncreatable(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
@@ -221,6 +225,18 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     registered,
     runs,
   };
+}
+
+/** A CA file that has changed since the start of the process is left out, because its earlier content is unknown. */
+function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
+  const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
+  if (!host) return undefined;
+  const isChanged = (path: string): boolean => !isFile(path) || statSync(path).ctimeMs > startedMs;
+  const own = readPairFiles(host).map((pair) =>
+    pair.authorities && isChanged(pair.authorities.path) ? { ...pair, authorities: undefined } : pair,
+  );
+  const clients = pairs.filter(({ role }) => role === 'API server' || role === 'operator');
+  return { host, pairs: [...own, ...clients], missingFiles: findMissingFiles(host) };
 }
 
 /** Returns the owner of the WAL, if the settings are those of another member of its cluster. */

@@ -117,10 +117,19 @@ function identityIfVisible(path: string): FileIdentity | undefined {
   }
 }
 
+/** Returns the settings of a running etcd, or undefined if they are hidden or invalid. */
+export function readRunningHost(pid: number): Host | undefined {
+  try {
+    return readMemberProcess(new Root(), pid);
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
+}
+
 /** Returns whether a process is an etcd with the data directory and the peer port of the host's. */
 function hasSameSettings(pid: number, host: Host): boolean {
-  try {
-    const running = readMemberProcess(new Root(), pid);
+    const running = readRunningHost(pid);
     const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
     if (!running || portsOf(running) !== portsOf(host)) return false;
     const named = settingText(host.settings, 'data-dir');
@@ -131,10 +140,6 @@ function hasSameSettings(pid: number, host: Host): boolean {
     return own && other
       ? own.dev === other.dev && own.ino === other.ino
       : dataDirOf(running) === dataDirOf(host);
-  } catch (error) {
-    if (error instanceof ToolError) return false;
-    throw error;
-  }
 }
 
 function holderOf(pid: number | undefined): Holder {
