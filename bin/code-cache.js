@@ -3,10 +3,10 @@
 // its own runtime. Other runtimes parse the program.
 const { closeSync, existsSync, fstatSync, openSync, readFileSync, readSync, writeFileSync } = require('node:fs');
 const { createRequire } = require('node:module');
-const { join } = require('node:path');
+const { basename, join } = require('node:path');
 const { Script } = require('node:vm');
 
-const CACHE = `etcdkit-${process.version}-${process.platform}-${process.arch}.cache`;
+const CACHE_SUFFIX = `-${process.version}-${process.platform}-${process.arch}.cache`;
 const FOLDER = join(__dirname, '../dist/package');
 /** Wraps the program in a function. The two slashes turn its `#!` line into a comment. */
 const [HEAD, TAIL] = ['(function (require, __filename) {//', '\n})'].map((text) => Buffer.from(text));
@@ -23,19 +23,24 @@ function readWrapped(filename) {
   return bytes.toString('latin1');
 }
 
-function run(folder) {
-  const [filename, cache] = ['etcdkit.cjs', CACHE].map((name) => join(folder, name));
+/** `program` is the path of a bundle, without its extension. */
+function run(program) {
+  const [filename, cache] = [`${program}.cjs`, program + CACHE_SUFFIX];
   const source = readWrapped(filename);
   const script = new Script(source, { filename, cachedData: existsSync(cache) ? readFileSync(cache) : undefined });
   script.runInThisContext()(createRequire(filename), filename);
   return script;
 }
 
-exports.runProgram = () => run(FOLDER);
+exports.runProgram = () => {
+  const name = basename(process.argv[1]);
+  const isCtl = name.startsWith('etcdkit') ? process.argv[2] === 'ctl' : name === 'etcdctl';
+  run(join(FOLDER, isCtl ? 'ctl' : 'etcdkit'));
+};
 
-// `node code-cache.js FOLDER COMMAND...` writes the cache after a command, so that it includes the functions that ran.
+// `node code-cache.js PROGRAM COMMAND...` writes the cache after a command, so that it includes the functions that ran.
 if (require.main === module) {
-  const [folder] = process.argv.splice(2, 1);
-  const script = run(folder);
-  process.on('exit', () => writeFileSync(join(folder, CACHE), script.createCachedData()));
+  const [program] = process.argv.splice(2, 1);
+  const script = run(program);
+  process.on('exit', () => writeFileSync(program + CACHE_SUFFIX, script.createCachedData()));
 }

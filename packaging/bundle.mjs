@@ -35,6 +35,15 @@ const SCRIPT = {
   supported: { 'dynamic-import': false },
 };
 
+/** Leaves out the commands other than `ctl`, which then starts with a fifth less CPU time. */
+const ONLY_CTL = {
+  name: 'only-ctl',
+  setup: (bundler) =>
+    bundler.onResolve({ filter: /^\.\/(?:run\.js$|commands\/)/ }, ({ importer }) =>
+      /cli.(?:main|commands)\.js$/.test(importer) ? { external: true } : undefined,
+    ),
+};
+
 export async function writePackage(folder) {
   const workers = await build({
     ...SCRIPT,
@@ -48,14 +57,17 @@ export async function writePackage(folder) {
   const define = { EMBEDDED_WORKERS: JSON.stringify(JSON.stringify(Object.fromEntries(code))) };
   const versionCheck = readFileSync('bin/etcdkit.js', 'utf8').replace(/^require\(.*\n/m, '');
   const deferred = [];
-  const program = await build({
-    ...SCRIPT,
-    plugins: [asText(deferred)],
-    entryPoints: ['dist/src/cli/main.js'],
-    outfile: join(folder, 'etcdkit.cjs'),
-    define: { ...define, 'import.meta.url': '__fileUrl', PROGRAM_URL: '""' },
-    banner: { js: `${versionCheck}const __fileUrl = require('node:url').pathToFileURL(__filename).href;` },
-  });
+  const writeProgram = (name, ...plugins) =>
+    build({
+      ...SCRIPT,
+      plugins: [...plugins, asText(deferred)],
+      entryPoints: ['dist/src/cli/main.js'],
+      outfile: join(folder, name),
+      define: { ...define, 'import.meta.url': '__fileUrl', PROGRAM_URL: '""' },
+      banner: { js: `${versionCheck}const __fileUrl = require('node:url').pathToFileURL(__filename).href;` },
+    });
+  const program = await writeProgram('etcdkit.cjs');
+  await writeProgram('ctl.cjs', ONLY_CTL);
   await build({
     ...COMMON,
     format: 'esm',
@@ -108,14 +120,16 @@ function asFiles(folder) {
   return { name: 'deferred', setup: (bundler) => bundler.onResolve({ filter: DEFERRED }, copy) };
 }
 
-/** Writes the cache after a check of a small backup, which runs the code that most commands share. */
+/** Writes each cache after a command that runs the code which most others share. */
 function writeCodeCache(folder) {
+  // bin/code-cache.js reads it as latin1.
   if (!isAscii(readFileSync(join(folder, 'etcdkit.cjs')))) throw new Error('etcdkit.cjs must be ASCII');
-  const command = ['snapshot', 'verify', 'fixtures/snap/snap-3.6.db', '--write-out=json'];
-  execFileSync(process.execPath, ['bin/code-cache.js', resolve(folder), ...command], { env: {} });
-  // This request fails, but only after most of the client has run. The cache keeps what it already holds.
+  const argsOf = (program, ...command) => ['bin/code-cache.js', resolve(folder, program), ...command];
+  const verify = ['snapshot', 'verify', 'fixtures/snap/snap-3.6.db', '--write-out=json'];
+  execFileSync(process.execPath, argsOf('etcdkit', ...verify), { env: {} });
+  // This request fails, but only after most of the client has run.
   const get = ['ctl', 'get', 'a', `--endpoints=unix:${join(folder, 'absent')}`, '--command-timeout=100ms'];
-  spawnSync(process.execPath, ['bin/code-cache.js', resolve(folder), ...get], { env: {} });
+  spawnSync(process.execPath, argsOf('ctl', ...get), { env: {} });
 }
 
 /** Joins the declarations that the library's entry reaches into one file, with an ambient module for each. */
