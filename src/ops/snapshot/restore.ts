@@ -41,7 +41,6 @@ import {
   takesMembers,
 } from './restore/cluster.ts';
 import {
-  chooseLayout,
   copyFile,
   type DatabaseJob,
   type DatabaseResult,
@@ -265,7 +264,7 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
   const { database, cluster, facts, original } = start;
-  const { layout = chooseLayout(database, facts), targetVersion = facts.version, oldDataDirs } = options;
+  const { layout = 'packed', targetVersion = facts.version, oldDataDirs } = options;
   const requested = requestedBump(options);
   const isKubernetes =
     requested === undefined &&

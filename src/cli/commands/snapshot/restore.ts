@@ -60,7 +60,7 @@ const FLAGS = {
     isVerbatim: true,
     text: 'Raise the revision above that of this old data directory; may be repeated',
   },
-  'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged, even if many of them are free' },
+  'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged instead of packing them' },
   quick: SHARED_FLAGS.quick,
   owner: {
     kind: 'text',

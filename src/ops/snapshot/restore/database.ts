@@ -3,16 +3,13 @@
  * result is synced and verified in both cases.
  */
 import type { Disk } from '../../../bytes/disk/disk.ts';
-import { openFile, readAt } from '../../../bytes/disk/source.ts';
+import { openFile } from '../../../bytes/disk/source.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
 import { CorruptError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
-import { PAGE_HEADER } from '../../../format/bolt/layout.ts';
-import { listNodeIds } from '../../../format/bolt/node-ids.ts';
-import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import type { Database } from '../../../store/database.ts';
 import {
   boltTarget,
@@ -40,10 +37,6 @@ import type { SnapshotFacts } from './source.ts';
 /** Page layout of the result. `preserved` keeps the pages in place; `quick` does the same without checking them. */
 export type PageLayout = 'packed' | 'preserved' | 'quick';
 
-const COPIED_BYTES_MIN = 32_000_000;
-const COPIED_FREE_SHARE_MAX = 0.2;
-const META_COUNT = 2;
-
 export interface DatabaseJob {
   database: Database;
   facts: SnapshotFacts;
@@ -57,42 +50,6 @@ export interface DatabaseResult {
   /** CRC-32C and row count of all buckets. Undefined for the `quick` layout. */
   hash: number | undefined;
   recordCount: number | undefined;
-}
-
-/**
- * Returns `preserved` where a copy is faster and packing would gain little. A small file is packed in no time. A stored
- * freelist can be wrong, and packing drops it. After NOSPACE, every page counts.
- */
-export function chooseLayout({ source }: Database, { state }: SnapshotFacts): PageLayout {
-  const isFull = state.alarms.some(({ alarm }) => alarm === ALARM_TYPE.nospace);
-  if (source.size < COPIED_BYTES_MIN || isFull) return 'packed';
-  try {
-    const bolt = new BoltFile(source);
-    if (bolt.live.freelist !== undefined) return 'packed';
-    const freeCountMax = bolt.live.highWaterMark * COPIED_FREE_SHARE_MAX;
-    return countFreePages(bolt, freeCountMax) < freeCountMax ? 'preserved' : 'packed';
-  } catch (error) {
-    // The checks of the restore report the damage.
-    if (error instanceof CorruptError) return 'packed';
-    throw error;
-  }
-}
-
-/**
- * Counts the free pages, and stops at `limit`. etcd stores no freelist. The pages between two nodes are free unless
- * the first node overflows into them, so only the header of a node before such a gap is read.
- */
-function countFreePages(bolt: BoltFile, limit: number): number {
-  const ids = Float64Array.from(listNodeIds(bolt)).sort();
-  const { source, live } = bolt;
-  let freeCount = (ids[0] ?? META_COUNT) - META_COUNT;
-  for (let at = 0; at < ids.length && freeCount < limit; at++) {
-    const gap = (ids[at + 1] ?? live.highWaterMark) - ids[at]! - 1;
-    if (gap <= 0) continue;
-    const { overflow } = PAGE_HEADER.decode(readAt(source, ids[at]! * live.pageSize, PAGE_HEADER.size), 0);
-    freeCount += Math.max(0, gap - overflow);
-  }
-  return freeCount;
 }
 
 /** Runs the checks of a restore without writing, and throws the same errors. */

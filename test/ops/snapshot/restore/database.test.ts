@@ -3,9 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { type Disk, realDisk } from '../../../../src/bytes/disk/disk.ts';
-import { Pacer } from '../../../../src/bytes/work/pacer.ts';
 import { ToolError } from '../../../../src/errors.ts';
-import { editBolt } from '../../../../src/format/bolt/tx.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import { defragment } from '../../../../src/ops/maintenance/defrag.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
@@ -39,31 +37,21 @@ function restore(
   return restoreSnapshot(path, { target: { dataDir: `${path}.etcd` }, ...options }, plainContext({ disk }));
 }
 
-test('copies a large backup with few free pages, and gets as many rows as a packed restore', async (t) => {
+test('copies a large backup, and gets as many rows as a packed restore', async (t) => {
   const [path, other] = [writeBackup(t), writeBackup(t)];
   const options = { token: 'same', bump: 1000 };
   const [copied, packed] = [
-    await restore(path, options),
-    await restore(other, { ...options, layout: 'packed' }),
+    await restore(path, { ...options, layout: 'preserved' }),
+    await restore(other, options),
   ];
   assert.deepEqual([copied.layout, copied.recordCount], ['preserved', packed.recordCount]);
   const { verdict, facts } = await verifySnapshot(`${path}.etcd`, {}, plainContext());
   assert.deepEqual([verdict, facts.keys], ['GOOD with notes', RECORDS.length]);
 });
 
-test('packs a backup of which a quarter is free', async (t) => {
-  const path = join(scratch(t), 'db');
-  writeFileSync(path, buildDatabase({ records: RECORDS }));
-  const change: Parameters<typeof editBolt>[2] = (tx) => {
-    for (const [key, value] of RECORDS.slice(0, 1100)) tx.ensureBucket(Buffer.from('key')).put(key, value);
-  };
-  await editBolt(UNSYNCED, path, change, { pacer: new Pacer(), isAppendOnly: true });
-  assert.equal((await restore(path, { isHashCheckSkipped: true, isDryRun: true })).layout, 'packed');
-});
-
 test('checks the history of a backup that it copies', async (t) => {
   const path = writeBackup(t, RECORDS.toSpliced(2000, 1));
-  await assert.rejects(restore(path), { code: 'mvcc.gap' });
+  await assert.rejects(restore(path, { layout: 'preserved' }), { code: 'mvcc.gap' });
   assert.equal(existsSync(`${path}.etcd`), false);
 });
 
