@@ -129,17 +129,17 @@ export function readRunningHost(pid: number): Host | undefined {
 
 /** Returns whether a process is an etcd with the data directory and the peer port of the host's. */
 function hasSameSettings(pid: number, host: Host): boolean {
-    const running = readRunningHost(pid);
-    const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
-    if (!running || portsOf(running) !== portsOf(host)) return false;
-    const named = settingText(host.settings, 'data-dir');
-    // A directory outside the volumes of a pod exists only in its container.
-    if (host.view.mounts.length > 0 && !mountOf(host.view, named))
-      return settingText(running.settings, 'data-dir') === named;
-    const [own, other] = [host, running].map((one) => identityIfVisible(dataDirOf(one)));
-    return own && other
-      ? own.dev === other.dev && own.ino === other.ino
-      : dataDirOf(running) === dataDirOf(host);
+  const running = readRunningHost(pid);
+  const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
+  if (!running || portsOf(running) !== portsOf(host)) return false;
+  const named = settingText(host.settings, 'data-dir');
+  // A directory outside the volumes of a pod exists only in its container.
+  if (host.view.mounts.length > 0 && !mountOf(host.view, named))
+    return settingText(running.settings, 'data-dir') === named;
+  const [own, other] = [host, running].map((one) => identityIfVisible(dataDirOf(one)));
+  return own && other
+    ? own.dev === other.dev && own.ino === other.ino
+    : dataDirOf(running) === dataDirOf(host);
 }
 
 function holderOf(pid: number | undefined): Holder {
