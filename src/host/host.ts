@@ -12,6 +12,7 @@ export type HostKind = 'kubeadm' | 'k3s' | 'rke2' | 'systemd' | 'process';
 export interface Mount {
   inside: string;
   outside: string;
+  isReadOnly?: boolean;
 }
 
 /** The TLS files of a client of this etcd. */
@@ -51,6 +52,8 @@ export interface Host {
   version: MinorVersion | { program: string } | undefined;
   /** Undefined if the user of etcd is unknown. */
   account: Account | undefined;
+  /** A directory that systemd gives to that user, with its content, if it has another owner. */
+  stateDirectory?: string | undefined;
   clients: ClientFiles[];
   /** Undefined for a process that no known service has started. */
   service: Service | undefined;

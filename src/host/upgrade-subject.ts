@@ -1,6 +1,6 @@
 /** Finds the data and the settings that `upgrade check` is to judge. */
 import { resolve } from 'node:path';
-import { isDirectory } from '../bytes/disk/directory.ts';
+import { isDirectory, isFile } from '../bytes/disk/directory.ts';
 import { identityOf } from '../bytes/disk/open-file-holders.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
@@ -63,11 +63,13 @@ function judgeFile(file: string, to: Version, root: Root): ConfigVerdict {
   );
 }
 
-/** Returns the etcd whose data directory is `path`, if the settings of one are readable. */
+/** Returns the etcd whose data is at `path`, if the settings of one are readable. */
 function hostUsing(path: string, root: Root): Host | undefined {
   try {
     const uses = (host: Host): boolean =>
-      [dataDirOf(host), `${dataDirOf(host)}/member`].some((one) => isSameDirectory(one, path));
+      ['', '/member', '/member/snap', '/member/snap/db'].some((part) =>
+        isSameFile(dataDirOf(host) + part, path),
+      );
     return listServices(root).find(uses) ?? readProcesses(root).find(uses);
   } catch (error) {
     if (error instanceof ToolError) return undefined;
@@ -75,7 +77,9 @@ function hostUsing(path: string, root: Root): Host | undefined {
   }
 }
 
-function isSameDirectory(a: string, b: string): boolean {
-  const [first, second] = [a, b].map((path) => (isDirectory(path) ? identityOf(path) : undefined));
+function isSameFile(a: string, b: string): boolean {
+  const [first, second] = [a, b].map((path) =>
+    isDirectory(path) || isFile(path) ? identityOf(path) : undefined,
+  );
   return first !== undefined && first.dev === second?.dev && first.ino === second.ino;
 }

@@ -28,6 +28,11 @@ const summaryOf = (host: Host): string[] => [
 const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expected: string[]]> = [
   ['a static pod, through its volume', { [MANIFEST]: POD }, ['kubeadm', 'cp1', '/mnt/restored/sub']],
   [
+    'a static pod among the separators of YAML',
+    { [MANIFEST]: `# etcd\n---\n${POD}---\n` },
+    ['kubeadm', 'cp1', '/mnt/restored/sub'],
+  ],
+  [
     'a static pod beside an unused unit',
     { [MANIFEST]: POD, [UNIT]: UNIT_TEXT },
     ['kubeadm', 'cp1', '/mnt/restored/sub'],
@@ -97,6 +102,12 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
 
 for (const [title, files, expected] of FOUND)
   test(`finds ${title}`, (t) => assert.deepEqual(summaryOf(hostIn(t, files)), expected));
+
+test('rejects a manifest that mounts an unknown volume', (t) => {
+  const { manifestFault } = hostIn(t, { [MANIFEST]: POD.replace(/etcd-data\n$/, 'etcd-dat\n') });
+  const reason = 'the mount at /var/lib/etcd names a volume that the pod lacks';
+  assert.deepEqual(manifestFault, { kind: 'invalid', reason });
+});
 
 test('lists several installations, and selects one', (t) => {
   const root = hostTree(t, { [MANIFEST]: POD, ...ENABLED });

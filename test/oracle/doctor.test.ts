@@ -314,3 +314,26 @@ test('only warns of TLS edits that a running etcd has not loaded', { skip: fullO
   await a.issue('server', { names: ['other.example'] });
   assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
 });
+
+test('renews a certificate before it replaces a wiped member', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  await HOST_FAULTS.find(({ id }) => id === 'data-wiped')!.cause(a, site);
+  await a.issue('peer', { from: -2, until: -1 });
+  assert.deepEqual((await examine(a)).causes, ['certificate-expired', 'data-wiped']);
+  const [first] = (await a.shell(doctorOf(a))).stdout.split(/^ALSO/m) as [string];
+  assert.match(first, /Check again before you start etcd/);
+  await runAsPrinted(a, first.replace(/^ +etcdkit doctor.*/m, ''));
+  await runAsPrinted(a, (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!);
+  await site.assertHealthy();
+});
+
+test('finds the data above a data directory that is too deep', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  await a.stop('SIGTERM');
+  a.configure({ 'data-dir': '/var/lib/etcd/member', 'initial-cluster': site.initialCluster });
+  const { text } = await examine(a);
+  assert.match(text, /the settings name another directory/);
+  assert.doesNotMatch(text, /member remove/);
+});

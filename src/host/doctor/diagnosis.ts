@@ -18,6 +18,7 @@ type Effect = 'start' | 'cause' | 'warning';
 /** The ids of the faults after which the member must join anew. */
 const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
+const REPLACED: readonly string[] = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'];
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
@@ -38,12 +39,6 @@ const CHECKS = [
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
-  ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
-  ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
-  ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
-  ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
-  ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
-  ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
   ['certificate-expired', 'cause', tls.checkExpiry],
   [
     'certificate-mismatch',
@@ -54,6 +49,12 @@ const CHECKS = [
     'address-changed',
     'certificate-expired',
   ],
+  ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
+  ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
+  ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
+  ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
+  ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
+  ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
   ['database-damaged', 'start', data.checkDatabase],
   ['wal-damaged', 'cause', data.checkWalDamage, 'database-damaged', 'other-cluster'],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
@@ -112,6 +113,15 @@ export interface Diagnosis {
 }
 
 export function diagnose(facts: HostFacts): Diagnosis {
+  const diagnosis = runChecks(facts);
+  const at = diagnosis.causes.findIndex(({ id }) => REPLACED.includes(id));
+  if (at <= 0) return diagnosis;
+  // The remedies before a replacement must not start etcd on its old data.
+  const earlier = runChecks({ ...facts, isStartDeferred: true }).causes.slice(0, at);
+  return { ...diagnosis, causes: [...earlier, ...diagnosis.causes.slice(at)] };
+}
+
+function runChecks(facts: HostFacts): Diagnosis {
   const found: Omit<Diagnosis, 'verdict'> = { causes: [], warnings: [], notChecked: [] };
   const { causes, warnings } = found;
   const serves = facts.own.health?.isHealthy === true || facts.own.metrics?.hasLeader === true;

@@ -109,6 +109,8 @@ export interface HostFacts {
   isConfirmedByWal?: boolean;
   /** A WAL with entries in the data directory, although `wal-dir` names another place. */
   strandedWalDir?: string | undefined;
+  /** Set if a later remedy starts etcd. */
+  isStartDeferred?: boolean;
   /** The full check of the files. Absent if it was not needed. */
   verify?: VerifyReport;
 }

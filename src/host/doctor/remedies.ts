@@ -76,6 +76,7 @@ export const isForced = (host: Host): boolean =>
   !isRancher(host) && isSwitchedOn(host.settings, 'force-new-cluster');
 
 export function startSteps(facts: HostFacts): RemedyStep[] {
+  if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
   if (facts.data.wal !== 'absent') return [step('Do not start etcd while force-new-cluster is set.')];
   const start = facts.host.service?.start.join('; ') ?? 'its usual command';
@@ -102,7 +103,7 @@ export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
 /** Returns the steps that make etcd try again. A service that has failed too often, and the kubelet, wait otherwise. */
 export function restartSteps(facts: HostFacts): RemedyStep[] {
   const { service } = facts.host;
-  if (!service || wouldFoundCluster(facts)) return startSteps(facts);
+  if (!service || facts.isStartDeferred || wouldFoundCluster(facts)) return startSteps(facts);
   return [step('Start etcd again', ...service.stop, ...service.start)];
 }
 

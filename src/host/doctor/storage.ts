@@ -35,7 +35,7 @@ function statIfVisible(path: string): Stats | undefined {
 
 /** Returns the files that etcd's user cannot use. Files that this process cannot see are skipped. */
 export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
-  const { account, view, settings } = host;
+  const { account, view, settings, stateDirectory } = host;
   if (!account || account.uid === 0) return [];
   const [dataDir, walDir] = [dataDirOf(host), hostWalDirOf(host)];
   const directories = [dataDir, join(dataDir, 'member'), join(dataDir, 'member', 'snap'), walDir];
@@ -60,9 +60,13 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
     ['file', ['r'], files],
   ];
+  const isHandedOver = (path: string): boolean =>
+    stateDirectory !== undefined &&
+    `${path}/`.startsWith(`${stateDirectory}/`) &&
+    statIfVisible(stateDirectory)?.uid !== account.uid;
   return needs.flatMap(([part, permissions, paths]) =>
     [...new Set(paths)].flatMap((path) => {
-      const stat = statIfVisible(path);
+      const stat = isHandedOver(path) ? undefined : statIfVisible(path);
       const permission =
         stat &&
         permissions.find((one) => !isGranted(stat, account, one) && !isGrantedByAcl(path, account, one));
@@ -176,7 +180,7 @@ export interface FileTimes {
   /** Last edit of the file that defines etcd, and its last edit or move. */
   sourceChangedMs: number;
   sourceMovedMs: number;
-  /** A directory beside the data directory whose database was written later. */
+  /** A directory beside, above or below the data directory whose database was written later. */
   newerSibling: string | undefined;
 }
 
@@ -185,16 +189,18 @@ export function readFileTimes(host: Host): FileTimes {
     accessError(path, constants.F_OK) === undefined ? statSync(path)[name] : 0;
   const writtenMs = (directory: string): number => timeOf(join(directory, 'member/snap/db'), 'mtimeMs');
   const [dataDir, parent] = [dataDirOf(host), dirname(dataDirOf(host))];
-  const names =
-    accessError(parent, constants.R_OK) === undefined && isDirectory(parent) ? listNames(parent) : [];
+  const childrenOf = (path: string): string[] =>
+    accessError(path, constants.R_OK) === undefined && isDirectory(path)
+      ? listNames(path).map((name) => join(path, name))
+      : [];
   const dataChangedMs = writtenMs(dataDir);
   return {
     walCreatedMs: timeOf(hostWalDirOf(host), 'birthtimeMs'),
     dataChangedMs,
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
-    newerSibling: names
-      .map((name) => join(parent, name))
-      .find((path) => path !== dataDir && writtenMs(path) > dataChangedMs),
+    newerSibling: [...childrenOf(parent), parent, ...childrenOf(dataDir)].find(
+      (path) => path !== dataDir && writtenMs(path) > dataChangedMs,
+    ),
   };
 }

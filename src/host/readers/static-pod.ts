@@ -41,7 +41,7 @@ interface Container {
   args?: string[];
   workingDir?: string;
   env?: Array<{ name: string; value?: string }>;
-  volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string }>;
+  volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string; readOnly?: boolean }>;
   securityContext?: SecurityContext;
 }
 
@@ -59,16 +59,23 @@ export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version'> {
   launch: Launch;
 }
 
-/** Returns the container that runs `program`, or the reason why the text has none. The reason does not quote the text. */
+/** The kubelet reads only the first document of a file. */
+const firstDocumentOf = (text: string): string =>
+  /^[^]*?^ *[^\s#%-][^]*?(?=^---(?:\s|$))/m.exec(text)?.[0] ?? text;
+
+/** Returns the container that runs `program`, or the reason why the text has none. The reason quotes no argument. */
 export function readPodProgram(text: string, program: string, root: Root): PodProgram | string {
   try {
-    const pod = parseYaml(text, { uniqueKeys: false, logLevel: 'error' }) as Pod | null;
+    const pod = parseYaml(firstDocumentOf(text), { uniqueKeys: false, logLevel: 'error' }) as Pod | null;
     const runs = ({ command = [], name }: Container): boolean =>
       basename(command[0] ?? name ?? '') === program;
     const container = pod?.kind === 'Pod' ? pod.spec?.containers?.find(runs) : undefined;
     if (!container) return `it has no pod with a container that runs ${program}`;
     const words = [...(container.command?.slice(1) ?? []), ...(container.args ?? [])];
     if (words.some((word) => typeof word !== 'string')) return 'an argument of its container is not a text';
+    const names = new Set(pod!.spec!.volumes?.map(({ name }) => name));
+    const dangling = container.volumeMounts?.find(({ name }) => !names.has(name));
+    if (dangling) return `the mount at ${dangling.mountPath} names a volume that the pod lacks`;
     return programOf(pod!, container, root);
   } catch (error) {
     const line = (error as { linePos?: Array<{ line: number }> }).linePos?.[0]?.line;
@@ -81,11 +88,15 @@ function programOf({ spec }: Pod, container: Container, root: Root): PodProgram 
   const environment = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
   const expand = (word: string): string =>
     word.replaceAll(/\$\((\w+)\)/g, (whole, name: string) => environment[name] ?? whole);
-  const mounts = volumeMounts.flatMap(({ name, mountPath, subPath = '' }) => {
+  const mounts = volumeMounts.flatMap(({ name, mountPath, subPath = '', readOnly }) => {
     const outside = spec!.volumes?.find((volume) => volume.name === name)?.hostPath?.path;
     return outside === undefined
       ? []
-      : { inside: posix.resolve('/', mountPath), outside: posix.join(outside, subPath) };
+      : {
+          inside: posix.resolve('/', mountPath),
+          outside: posix.join(outside, subPath),
+          ...(readOnly && { isReadOnly: true }),
+        };
   });
   const {
     runAsUser = 0,

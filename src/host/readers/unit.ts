@@ -97,6 +97,7 @@ function readUnit(root: Root, name: string): Host | undefined {
       last('User') === undefined || bypassesModes
         ? undefined
         : root.account(last('User')!, last('Group'), groups),
+    stateDirectory: stateDirectory && root.resolve(`/var/lib/${stateDirectory}`),
     clients: [
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
       ...(apiServerOf(root)?.clients ?? []),

@@ -174,7 +174,7 @@ export const checkWipedData: HostCheck = (facts) => {
       steps: [
         step(`Correct the path in ${settingsPlace(host)}, and start etcd again.`),
         step(
-          `If that data is old or damaged, move it out of ${dirname(newerSibling)} instead, and check again`,
+          `If that data is old or damaged, rename ${newerSibling}/member instead, and check again`,
           doctorCommand(facts),
         ),
       ],
@@ -184,7 +184,7 @@ export const checkWipedData: HostCheck = (facts) => {
     summary: 'this member has lost its data',
     proof: [
       `${hostWalDirOf(host)} has no ${data.wal === 'absent' ? 'WAL' : 'entry from a leader'}`,
-      `${namesOf(cluster)} know ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
+      `${namesOf(cluster)} ${cluster.peers.length > 1 ? 'know' : 'knows'} ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
     ],
     steps: [
       step(`If the data is only on a disk that is not mounted at ${dataDirOf(host)}, mount it instead.`),

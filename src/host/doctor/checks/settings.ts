@@ -157,6 +157,10 @@ export const checkSettings: HostCheck = (facts) => {
   const proof = [
     ...(fatal?.map(({ message }) => message) ?? launchErrorsOf(host.settings)),
     ...unmountedPaths(host, ['cert-file', 'key-file', 'peer-cert-file', 'peer-key-file']),
+    ...(['data-dir', 'wal-dir'] as const)
+      .filter((name) => settingText(host.settings, name) !== '')
+      .filter((name) => mountOf(host.view, settingText(host.settings, name))?.isReadOnly)
+      .map((name) => `--${name} is on a mount with readOnly`),
   ];
   if (proof.length === 0)
     return version || facts.isRunning

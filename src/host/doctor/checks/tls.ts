@@ -4,6 +4,11 @@ import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import {
+  allowsChain,
+  hasUnknownCriticalExtension,
+  hasWeakSignature,
+} from '../../../format/tls/extensions.ts';
 import { isForHost } from '../../../format/tls/names.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
@@ -287,6 +292,34 @@ function wrongUsages(facts: HostFacts): Mismatch[] {
   });
 }
 
+/** The probes show whether etcd accepts a client, but not whether a client in Go accepts etcd. */
+function wrongForGo({ pairs, nowMs }: HostFacts): Mismatch[] {
+  const pair = pairs.find(({ role }) => role === 'server');
+  if (!pair?.pem) return [];
+  const known = pairs.flatMap(({ authorities }) => authorities?.certificates ?? []);
+  const trusted = chainTo(pair.certificates, known, nowMs);
+  const chain = trusted ?? pair.certificates.slice(0, 1);
+  // The signature of a trusted certificate is not checked.
+  const signed = trusted?.slice(0, -1) ?? chain.filter(({ subject, issuer }) => subject !== issuer);
+  const faults = {
+    'is signed with SHA-1 or MD5': () => signed.some(hasWeakSignature),
+    'has an unknown critical extension': () => chain.some(hasUnknownCriticalExtension),
+    'breaks a constraint of its CA': () =>
+      chain.some((one, at) => at > 0 && !allowsChain(one, chain.slice(0, at))),
+  };
+  try {
+    return Object.entries(faults)
+      .filter(([, isFound]) => isFound())
+      .map(([fault]) => ({
+        pair,
+        text: `the chain of ${pair.path} ${fault}, so etcdctl and the API server reject it`,
+      }));
+  } catch (error) {
+    if (error instanceof RangeError) return [];
+    throw error;
+  }
+}
+
 function wrongIssuers(facts: HostFacts): Mismatch[] {
   const { pairs, peers, nowMs } = facts;
   const unsigned = (pair: PairFile | undefined, judge: PairFile | undefined): Mismatch[] => {
@@ -367,7 +400,7 @@ function withoutClientCa({ pairs, nowMs }: HostFacts): CheckResult {
 }
 
 export const checkCertificateMatch: HostCheck = (facts) => {
-  const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongIssuers(facts)];
+  const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongForGo(facts), ...wrongIssuers(facts)];
   const answers = facts.peers.filter(({ members }) => members);
   const isUnknownIssuer = ({ distrust = '' }): boolean => /UNABLE_TO|SELF_SIGNED|SIGNATURE/.test(distrust);
   const authorities = facts.pairs.find(isOfPeers)?.authorities;
