@@ -139,12 +139,12 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
     warnings.push(
       `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
     );
-  const falls = fallsIn(earlier, fetched.timeMs);
-  for (const [before, after] of falls)
+  const fallen = lastFallIn(earlier, fetched.timeMs);
+  if (fallen)
     warnings.push(
-      `the revision fell after ${before.path}, so it and ${after.name} are kept until you move them`,
+      `the revision fell at ${fallen.path}, so it and all older backups are kept until you move them`,
     );
-  const prunable = earlier.filter((one) => !falls.flat().includes(one));
+  const prunable = earlier.filter(({ timeMs }) => !fallen || timeMs > fallen.timeMs);
   const pruned: string[] = [];
   const failure = await prune(
     { destination, fetched, earlier: prunable, highest: own[0], keep: options.keep, pruned },
@@ -156,15 +156,14 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
 }
 
 /**
- * Returns the backups on both sides of each fall of the revision. A cluster that has lost its data passes its old
- * revision again, and the backup before the fall may be the last one with that data.
+ * Returns the last backup with a lower revision than the one before it. A cluster that has lost its data passes its old
+ * revision again, and any backup before the fall may be the only good one with that data.
  */
-function fallsIn<T extends BackupName>(backups: readonly T[], nowMs: number): Array<[before: T, after: T]> {
+function lastFallIn<T extends BackupName>(backups: readonly T[], nowMs: number): T | undefined {
   const ordered = backups.filter(({ timeMs }) => timeMs <= nowMs).sort((a, b) => a.timeMs - b.timeMs);
-  return ordered.flatMap((before, at): Array<[T, T]> => {
-    const after = ordered[at + 1];
-    const isFall = after && after.revision < before.revision && after.timeMs - before.timeMs > CONCURRENT_MS;
-    return isFall ? [[before, after]] : [];
+  return ordered.findLast((after, at) => {
+    const before = ordered[at - 1];
+    return before && after.revision < before.revision && after.timeMs - before.timeMs > CONCURRENT_MS;
   });
 }
 

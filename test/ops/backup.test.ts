@@ -68,16 +68,16 @@ test('prunes nothing for as long as a stored backup has a higher revision', asyn
   assert.equal(readdirSync(folder).length, 3);
 });
 
-test('keeps the last backup before a wipe after the cluster has passed its revision', async (t) => {
-  const names = [8, 1, 4].map((revision, hour) =>
+test('keeps all backups before a wipe after the cluster has passed its revision', async (t) => {
+  const names = [5, 8, 1, 4].map((revision, hour) =>
     formatBackupName({ clusterId: 7n, timeMs: hour * 3_600_000, revision }, false),
   );
   const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(1)])));
   const source = await startBackupSource(t, { revision: 9 });
   await run(source, folder);
   const { path, warnings } = await run(source, folder);
-  assert.deepEqual(readdirSync(folder), [names[0], names[1], basename(path)]);
-  assert.match(warnings.join(), /the revision fell after/);
+  assert.deepEqual(readdirSync(folder), [...names.slice(0, 3), basename(path)]);
+  assert.match(warnings.join(), /the revision fell at/);
 });
 
 test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {
