@@ -77,7 +77,9 @@ async function holdsV2Backup(folder: string, context: Context): Promise<boolean>
   if (!isS3Url(path))
     return pathExists(path) ? isV2Database(() => openFile(path)) : await hasV2Wal(folder, context);
   const { readObject, statObject } = await import('./s3/read.ts');
-  const { sizeBytes = Infinity } = (await statObject(path, context)) ?? {};
+  const object = await statObject(path, context);
+  if (!object) return await hasV2Wal(folder, context);
+  const { sizeBytes = Infinity } = object;
   if (sizeBytes > V2_DATABASE_SIZE_MAX) return false;
   const chunks: Uint8Array[] = [];
   for await (const chunk of readObject(path, context)) chunks.push(chunk);
@@ -85,13 +87,14 @@ async function holdsV2Backup(folder: string, context: Context): Promise<boolean>
 }
 
 /** Returns whether the WAL has no v3 request. A data directory that has only lost its database has some. */
-async function hasV2Wal(folder: string, { signal }: Context): Promise<boolean> {
+async function hasV2Wal(folder: string, context: Context): Promise<boolean> {
   if (layoutOfFolder(basename(resolve(folder)), []) === undefined) return false;
-  const walDir = join(folder, MEMBER_DIRECTORY, WAL_DIRECTORY);
-  if (listNames(walDir).length === 0) return true;
+  const walDir = childOf(folder, `${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
+  if ((await listFolder(walDir, context)).length === 0) return true;
+  if (isS3Url(folder)) return false;
   const { readUsableWal } = await import('../member/wal-reading.ts');
   try {
-    const { wal, loss } = await readUsableWal(walDir, new Pacer({ signal }));
+    const { wal, loss } = await readUsableWal(walDir, new Pacer({ signal: context.signal }));
     for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))
       if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return false;
     return loss === undefined;

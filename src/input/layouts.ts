@@ -112,7 +112,8 @@ export function isNamedAsBackup(path: string): boolean {
  */
 export function timeInName(path: string, modifiedMs = 0): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
-  const seconds = /[-_](1\d{9})(?:\d{3})?(?:\.[^/]*)?$/.exec(name)?.[1];
+  // A time before etcd's release in 2014 is another number, such as a bumped revision.
+  const seconds = /[-_](1[4-9]\d{8})(?:\d{3})?(?:\.[^/]*)?$/.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
   // The date of a folder without a time of day does not order the files in it.
   const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true }) ?? [];
