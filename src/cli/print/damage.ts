@@ -14,10 +14,13 @@ export class DamageReport {
   readonly #shownCounts = new Map<ErrorCode, number>();
   readonly #hiddenCounts = new Map<ErrorCode, number>();
   #damageCount = 0;
+  /** False if all that was skipped is sound, like an encrypted object. */
+  #hasDamagedFile = false;
 
   /** Prints a finding. Notes are printed too, but do not count as damage. */
   readonly sink: FindingSink = ({ severity, code, message, where }) => {
     if (countsAsDamage({ severity })) this.#damageCount++;
+    this.#hasDamagedFile ||= severity !== 'note' && affectedBy({ code }) !== 'call';
     const isShown = (this.#shownCounts.get(code) ?? 0) < (severity === 'note' ? SHOWN_NOTES : 1);
     const counts = isShown ? this.#shownCounts : this.#hiddenCounts;
     counts.set(code, (counts.get(code) ?? 0) + 1);
@@ -33,7 +36,10 @@ export class DamageReport {
   finish(path: string, check = 'verify'): ExitStatus {
     for (const [code, count] of this.#hiddenCounts) writeError(`and ${withCommas(count)} more of ${code}\n`);
     if (this.#damageCount === 0) return 'good';
-    const command = check === '' ? '' : `; to see all damage: etcdkit ${check} ${pathArgument(path)}`;
+    const command =
+      check === '' || !this.#hasDamagedFile
+        ? ''
+        : `; to see all damage: etcdkit ${check} ${pathArgument(path)}`;
     writeError(hintLines(`only the readable data was shown${command}`));
     return 'damage';
   }

@@ -1,4 +1,6 @@
 /** The `snap dump` command. */
+import { isDirectory } from '../../../bytes/disk/directory.ts';
+import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { writeBuffered } from '../../output.ts';
@@ -29,6 +31,10 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const { dumpSnap } = await import('../../../ops/inspect/wal/snap-dump.ts');
   const { openInput } = await import('../../../input/input.ts');
   using input = await openInput(path, { skipsLevelCopy: true }, await call.context());
+  if (isDirectory(input.path))
+    throw new UsageError('usage', `${path} is a directory, but snap dump reads one raft snapshot`, {
+      hint: 'pass a file from member/snap whose name ends in .snap',
+    });
   input.damage.forEach(damage.sink);
   const dump = async () => dumpSnap(input.path, input.withDisplayPaths(damage.sink));
   const report = await input.withDisplayPaths(dump());
