@@ -12,12 +12,16 @@ type Test = (label: string | undefined, values: readonly string[]) => boolean;
 
 const isAmong: Test = (label, values) => label !== undefined && values.includes(label);
 
+const integerOf = (text = ''): number => (/^-?\d+$/.test(text) ? Number(text) : Number.NaN);
+
 /** Each pattern captures the key, and then the values. */
 const FORMS: ReadonlyArray<readonly [RegExp, Test]> = [
   [new RegExp(`^(${KEY})$`), (label) => label !== undefined],
   [new RegExp(`^! *(${KEY})$`), (label) => label === undefined],
   [new RegExp(`^(${KEY}) *==? *([\\w.-]*)$`), isAmong],
   [new RegExp(`^(${KEY}) *!= *([\\w.-]*)$`), (label, values) => !isAmong(label, values)],
+  [new RegExp(`^(${KEY}) *> *(\\d+)$`), (label, [limit]) => integerOf(label) > integerOf(limit)],
+  [new RegExp(`^(${KEY}) *< *(\\d+)$`), (label, [limit]) => integerOf(label) < integerOf(limit)],
   [new RegExp(`^(${KEY}) +in *\\((${VALUES})\\)$`), isAmong],
   [new RegExp(`^(${KEY}) +notin *\\((${VALUES})\\)$`), (label, values) => !isAmong(label, values)],
 ];

@@ -17,6 +17,11 @@ test('matches as kubectl does', () => {
   for (const text of matching) assert.ok(parseSelector(text)(OBJECT), text);
   for (const text of ['x', '!app', 'app=', 'x=', 'app!=web', 'app,x', 'app notin (web)', 'constructor'])
     assert.ok(!parseSelector(text)(OBJECT), text);
+  const numbered = { metadata: { labels: { n: '10' } } };
+  assert.deepEqual(
+    ['n>9', 'n<9', 'x<9'].map((text) => parseSelector(text)(numbered)),
+    [true, false, false],
+  );
   for (const text of ['app,', 'a=b=c', 'app in web'])
     assert.throws(() => parseSelector(text), { code: 'usage' }, text);
 });

@@ -19,14 +19,21 @@ function timeText({ timeMs, isTimeExact }: DeletedObject): string {
 
 export function deletedText(
   report: DeletedReport,
-  { sinceMs, isVerbose }: { sinceMs: number | undefined; isVerbose: boolean },
+  {
+    sinceMs,
+    isVerbose,
+    isFiltered,
+  }: { sinceMs: number | undefined; isVerbose: boolean; isFiltered: boolean },
 ): string {
   const { path, incidents, newestMs } = report;
   const count = incidents.reduce((sum, { objects }) => sum + objects.length, 0);
   const since = sinceMs === undefined ? '' : ` since ${secondText(sinceMs)}`;
   if (count === 0) {
     const end = newestMs === undefined ? '' : `; its last dated write is of ${secondText(newestMs)}`;
-    return wrapped('', `${path} shows no deletion${since}${end}`, 2) + compactionLines(report);
+    return (
+      wrapped('', `${path} shows no ${isFiltered ? 'matching ' : ''}deletion${since}${end}`, 2) +
+      compactionLines(report)
+    );
   }
   const names = [
     ...new Set(
@@ -96,8 +103,9 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
   ];
   const lines = shown.map(({ namespace, isWholeNamespace, objects, isCompacted, command }) => {
     const place = namespace === undefined ? 'outside of namespaces' : `in ${namespace}`;
+    const isRepeated = shown.filter((one) => one.isWholeNamespace && one.namespace === namespace).length > 1;
     const what = isWholeNamespace
-      ? `the namespace ${namespace}${others.some((one) => one.namespace === namespace) ? ', without the objects that have their own command' : ''}`
+      ? `the namespace ${namespace}${isRepeated ? ` as of ${timeText(objects[0]!)}` : ''}${others.some((one) => one.namespace === namespace) ? ', without the objects that have their own command' : ''}`
       : `what was deleted ${place} since ${timeText(objects[0]!)}`;
     const wait =
       isWholeNamespace && objects[0]!.endRevision === undefined
@@ -109,7 +117,16 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
     );
   });
   const hiddenCount = restorable.length - shown.length;
+  const needsKeys = shown.some(
+    ({ objects, command }) =>
+      objects.some(({ isEncrypted }) => isEncrypted) && !command!.includes(flagText('encryption-config')),
+  );
   return [
+    needsKeys
+      ? stepLines(
+          `Some objects are encrypted: add ${flagText('encryption-config')} with the file of the API server`,
+        )
+      : '',
     ...lines,
     hiddenCount > 0
       ? stepLines(`${flagText('verbose')} prints the commands for ${plural(hiddenCount, 'earlier incident')}`)

@@ -46,7 +46,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
     { ...objectsOptions(call, damage.sink), kind, sinceMs },
     await call.context(),
   );
-  if (formatOf(call) === 'simple') writeReport(deletedText(report, { sinceMs, isVerbose }));
+  const isFiltered = kind !== undefined || call.flags.namespace !== undefined;
+  if (formatOf(call) === 'simple') writeReport(deletedText(report, { sinceMs, isVerbose, isFiltered }));
   else {
     print({ entries: deletedEntries(report), isList: true });
     writeError(compactionLines(report));

@@ -48,6 +48,8 @@ export interface DeletedObject {
   existsAgain: boolean;
   /** Whether the cluster creates the object by itself, like the pod of a deployment. */
   isGenerated: boolean;
+  /** Whether the object is encrypted, so that its manifest needs the API server's encryption configuration. */
+  isEncrypted: boolean;
 }
 
 /** The deletion of a namespace with its objects, or other deletions in one namespace that are close in time. */
@@ -169,7 +171,7 @@ function flagsOf(values: Record<string, string | undefined>): string[] {
 
 async function readDeletions(
   objects: KubeObjects,
-  { kind }: DeletedOptions,
+  { kind, namespace }: DeletedOptions,
   pacer: Pacer,
 ): Promise<{ found: DeletedObject[]; clock: DatedRevision[] }> {
   const { rows } = objects.state;
@@ -178,7 +180,9 @@ async function readDeletions(
   const watched = new Map<string, RegistryKey>();
   const watch = (key: string): void => {
     const place = parseRegistryKey(Buffer.from(key, 'latin1').toString(), objects.registryPrefix);
-    if (place && objects.isChosen(place) && (kind !== undefined || !isExpiring(place)))
+    if (!place) return;
+    const isInScope = place.namespace !== undefined && place.namespace === (namespace ?? place.namespace);
+    if (objects.isChosen(place) ? kind !== undefined || !isExpiring(place) : isInScope && !isExpiring(place))
       watched.set(key, place);
   };
   let hasLeases = false;
@@ -192,7 +196,10 @@ async function readDeletions(
 
   const times = new KubeClock();
   const found: DeletedObject[] = [];
-  const lives = new Map<string, { request?: DeletedObject | undefined; isGenerated: boolean }>();
+  const lives = new Map<
+    string,
+    Pick<DeletedObject, 'isGenerated' | 'isEncrypted'> & { request?: DeletedObject }
+  >();
   const ended = new Map<string, DeletedObject[]>();
   await eachRecord(rows, scan, (record, { value }) => {
     const key = latin1(value, record.keyStart, record.keyEnd);
@@ -204,7 +211,9 @@ async function readDeletions(
     const requestedMs = Date.parse(deletionTimeOf(object) ?? '') || undefined;
     times.add(record.main, Math.max(newestTimeOf(object), requestedMs ?? 0), isLeaseKey(key));
     if (!place) return;
-    const life = lives.get(key) ?? { isGenerated: false };
+    const life = lives.get(key) ?? { isGenerated: false, isEncrypted: false };
+    if (!record.isTombstone)
+      life.isEncrypted = !object && latin1(value, record.valueStart, record.valueEnd).startsWith('k8s:enc:');
     if (object) life.isGenerated = reasonToLeaveOut(object, place, { isDeleted: true }) !== undefined;
     if (!life.request && (record.isTombstone || requestedMs !== undefined)) {
       life.request = {
@@ -216,6 +225,7 @@ async function readDeletions(
         endRevision: undefined,
         existsAgain: false,
         isGenerated: life.isGenerated,
+        isEncrypted: life.isEncrypted,
       };
       found.push(life.request);
     }
@@ -234,7 +244,11 @@ async function readDeletions(
     const earlierCount = partitionPoint(clock, ({ revision }) => revision <= one.revision);
     one.timeMs ??= clock[Math.max(0, earlierCount - 1)]?.timeMs;
   }
-  return { found, clock };
+  // The command for a namespace depends on all of its deletions, so a kind hides none of them.
+  const isChosen = ({ key }: DeletedObject): boolean =>
+    objects.isChosen(parseRegistryKey(key, objects.registryPrefix)!);
+  const whole = new Set(found.filter((one) => one.kind === 'Namespace').map(({ name }) => name));
+  return { found: found.filter((one) => isChosen(one) || whole.has(one.namespace ?? '')), clock };
 }
 
 /** A custom resource can have the same name in another group. */

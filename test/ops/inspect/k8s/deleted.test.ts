@@ -195,3 +195,17 @@ test('gives a claim its volume back if that was retained after the revision, and
   assert.deepEqual(await keptWith(volumeAt(4, 'Retain', 'data')), ['pv']);
   assert.deepEqual(await keptWith(volumeAt(4, 'Retain', 'other')), []);
 });
+
+test('keeps the commands for a deleted namespace complete under a kind, and marks encrypted objects', async (t) => {
+  const path = join(scratch(t), 'backup.db');
+  const records = [
+    objectAt(2, 'namespaces/shop', 'Namespace', { creationTimestamp: timeAt(0) }),
+    put(3, '/registry/secrets/shop/pw', { value: text('k8s:enc:aescbc:v1:key:0123') }),
+    deletion(4, '/registry/secrets/shop/pw'),
+    deletion(5, '/registry/namespaces/shop'),
+  ];
+  writeFileSync(path, sealed(buildDatabase({ records })));
+  const { incidents } = await findIncidents(path, { kind: 'ns', report() {} }, plainContext());
+  assert.deepEqual(namesOf(incidents), [['pw'], ['shop']]);
+  assert.equal(incidents[0]!.objects[0]!.isEncrypted, true);
+});
