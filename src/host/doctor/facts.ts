@@ -233,7 +233,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
 function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
   const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
   if (!host) return undefined;
-  const isChanged = (path: string): boolean => !isFile(path) || statSync(path).ctimeMs > startedMs;
+  const isChanged = (path: string): boolean => !isFile(path) || statSync(path).mtimeMs > startedMs;
   const own = readPairFiles(host).map((pair) =>
     pair.authorities && isChanged(pair.authorities.path) ? { ...pair, authorities: undefined } : pair,
   );

@@ -199,8 +199,7 @@ export async function readHostVersion(
     ? [version.program]
     : PROGRAM_DIRECTORIES.map((one) => join(one, version.program));
   const program = paths.flatMap((path) => [root.resolve(path), join(root.path, path)]).find(isFile);
-  // Kubespray's wrapper for Docker would start a member.
-  if (program === undefined || root.isForeign || startsContainer(program)) return undefined;
+  if (program === undefined || root.isForeign || mayStartMember(program)) return undefined;
   const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: { PATH: process.env['PATH'] } } as const;
   const text = await new Promise<string>((resolve) =>
     execFile(program, ['--version'], limits, (_, stdout) => resolve(stdout)),
@@ -208,9 +207,9 @@ export async function readHostVersion(
   return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
 }
 
-/** Returns whether a program is a script that starts a container. */
-function startsContainer(program: string): boolean {
+/** Returns whether a program is a script that starts a container, or has flags of its own and may ignore ours. */
+function mayStartMember(program: string): boolean {
   using source = openFile(program);
   const head = Buffer.from(readAt(source, 0, Math.min(source.size, 4096))).toString();
-  return head.startsWith('#!') && /\b(?:docker|podman|nerdctl|ctr)\b/.test(head);
+  return head.startsWith('#!') && /\b(?:docker|podman|nerdctl|ctr)\b|\s--\w|ETCD_/.test(head);
 }
