@@ -29,6 +29,7 @@ import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { createFile, outputTo } from '../store/new-file.ts';
 import { type BackupDestination, openDestination } from './backup/destination.ts';
+import { findLastBreak, readHistoryMarks } from './backup/history.ts';
 import { chooseMembers, failureOfMember, type HealthyMember, withMember } from './backup/member.ts';
 import { type BackupName, formatBackupName, parseBackupName } from './backup/name.ts';
 import { packBackup } from './backup/packing.ts';
@@ -36,8 +37,6 @@ import { streamBackup } from './snapshot/fetch.ts';
 
 /** No job runs this long, so an older part of a file is that of a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
-/** Jobs that start within this time can get their revisions in either order. */
-const CONCURRENT_MS = 1000;
 const FAILED_SUFFIX = /\.(?:damaged|unchecked|disputed)$/;
 
 export interface BackupOptions extends EndpointOptions {
@@ -139,32 +138,21 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
     warnings.push(
       `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
     );
-  const fallen = lastFallIn(earlier, fetched.timeMs);
-  if (fallen)
+  // Any backup of an earlier history may be the only good one with its data.
+  const past = earlier.filter(({ timeMs }) => timeMs <= fetched.timeMs);
+  const broken = findLastBreak([...past, { ...fetched, path }]);
+  const regression = regressionOf(fetched, own[0], broken?.first.path === path ? broken.evidence : undefined);
+  if (broken && !regression)
     warnings.push(
-      `the revision fell at ${fallen.path}, so it and all older backups are kept until you move them`,
+      `${broken.evidence} at ${broken.first.path}, so it and all older backups are kept until you move them`,
     );
-  const prunable = earlier.filter(({ timeMs }) => !fallen || timeMs > fallen.timeMs);
+  const prunable = earlier.filter(({ timeMs }) => !broken || timeMs > broken.first.timeMs);
+  const pruning = { destination, fetched, earlier: prunable, keep: options.keep };
   const pruned: string[] = [];
-  const failure = await prune(
-    { destination, fetched, earlier: prunable, highest: own[0], keep: options.keep, pruned },
-    context,
-  );
+  const failure = regression ?? fetched.dispute ?? (await prune({ ...pruning, pruned }, context));
   const keptCount = earlier.length - pruned.length + Number(!isDisputed);
   const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
   return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
-}
-
-/**
- * Returns the last backup with a lower revision than the one before it. A cluster that has lost its data passes its old
- * revision again, and any backup before the fall may be the only good one with that data.
- */
-function lastFallIn<T extends BackupName>(backups: readonly T[], nowMs: number): T | undefined {
-  const ordered = backups.filter(({ timeMs }) => timeMs <= nowMs).sort((a, b) => a.timeMs - b.timeMs);
-  return ordered.findLast((after, at) => {
-    const before = ordered[at - 1];
-    return before && after.revision < before.revision && after.timeMs - before.timeMs > CONCURRENT_MS;
-  });
 }
 
 /** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
@@ -221,18 +209,37 @@ async function fetchFrom(
     const message = `${endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
     throw new ToolError('backup.unhealthy', message);
   }
-  return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage };
+  const marks = damage ? {} : await readHistoryMarks(path, signal);
+  return { path, endpoint, timeMs, clusterId, revision, ...marks, keyCount, sizeBytes, damage };
 }
 
 type StoredBackup = BackupName & { path: string };
+
+/**
+ * Returns the error for a cluster that has lost its history. `highest` is the stored backup with the highest revision,
+ * even if it has failed its check. `evidence` is any other sign of the loss.
+ */
+function regressionOf(
+  { clusterId, revision }: Fetched,
+  highest: StoredBackup | undefined,
+  evidence: string | undefined,
+): ToolError | undefined {
+  const fact =
+    highest && highest.revision > revision
+      ? `is at revision ${revision}, but ${highest.path} has ${highest.revision}`
+      : evidence && `does not continue its last backup, because ${evidence}`;
+  if (!fact) return undefined;
+  const message = `cluster ${formatId(clusterId)} ${fact}: it may have lost its data, so nothing was pruned`;
+  return new CorruptError('backup.regressed', message, {
+    hint: 'if the cluster was restored on purpose, move the backups from before the restore elsewhere',
+  });
+}
 
 interface Pruning {
   destination: BackupDestination;
   fetched: Fetched;
   /** The backups of the cluster from before this job, with the most valuable first. */
   earlier: readonly StoredBackup[];
-  /** The stored backup with the highest revision, even if it has failed its check. */
-  highest: StoredBackup | undefined;
   keep: number | undefined;
   /** Receives the paths that were removed. */
   pruned: string[];
@@ -240,17 +247,10 @@ interface Pruning {
 
 /** Removes the oldest backups first, and stops at the first failure, which it returns. */
 async function prune(
-  { destination, fetched, earlier, highest, keep = Infinity, pruned }: Pruning,
+  { destination, fetched, earlier, keep = Infinity, pruned }: Pruning,
   context: Context,
 ): Promise<ToolError | undefined> {
-  const { clusterId, revision, timeMs } = fetched;
-  if (highest && highest.revision > revision) {
-    const message = `cluster ${formatId(clusterId)} is at revision ${revision}, but ${highest.path} has ${highest.revision}: it may have lost its data, so nothing was pruned`;
-    return new CorruptError('backup.regressed', message, {
-      hint: 'if the cluster was restored on purpose, move the backups with higher revisions elsewhere',
-    });
-  }
-  if (fetched.dispute) return fetched.dispute;
+  const { clusterId, timeMs } = fetched;
   try {
     for (const { path } of earlier.slice(keep - 1).reverse()) {
       new Pacer({ signal: context.signal }).check();

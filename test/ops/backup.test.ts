@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
 import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
-import { formatBackupName } from '../../src/ops/backup/name.ts';
+import { findLastBreak } from '../../src/ops/backup/history.ts';
+import { type BackupName, formatBackupName } from '../../src/ops/backup/name.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
 import { type BackupSource, startBackupSource } from '../support/backup-source.ts';
@@ -78,6 +79,35 @@ test('keeps all backups before a wipe after the cluster has passed its revision'
   const { path, warnings } = await run(source, folder);
   assert.deepEqual(readdirSync(folder), [...names.slice(0, 3), basename(path)]);
   assert.match(warnings.join(), /the revision fell at/);
+});
+
+for (const [evidence, marks] of Object.entries({
+  'the oldest record changed': { oldest: { revision: 2, digest: '0000' } },
+  'a compacted record came back': { oldest: { revision: 3, digest: '0000' } },
+}))
+  test(`keeps the backups of another history with a lower revision, if ${evidence}`, async (t) => {
+    const old = formatBackupName({ clusterId: 7n, timeMs: 0, revision: 4, ...marks }, false);
+    const folder = writeFiles(scratch(t), { [old]: Buffer.alloc(1) });
+    const source = await startBackupSource(t);
+    const first = await run(source, folder);
+    assert.match(first.failure!.message, new RegExp(`because ${evidence}`));
+    await run(source, folder);
+    const { path, failure } = await run(source, folder);
+    assert.deepEqual(
+      [failure, readdirSync(folder)],
+      [undefined, [old, basename(first.path), basename(path)]],
+    );
+  });
+
+test('takes a lower term for another history only at a higher revision', () => {
+  const at = (timeMs: number, revision: number, term?: number): BackupName => ({
+    clusterId: 7n,
+    timeMs,
+    revision,
+    term,
+  });
+  assert.equal(findLastBreak([at(0, 5, 3), at(1, 6), at(2, 7, 2), at(3, 8, 2)])?.first.revision, 7);
+  assert.equal(findLastBreak([at(0, 5, 3), at(1, 5, 2), at(2, 6, 3)]), undefined);
 });
 
 test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {

@@ -1,4 +1,5 @@
 /** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
+import { basename } from 'node:path';
 import { adviceText } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Verdict, VerifyReport } from '../../check/report.ts';
@@ -13,6 +14,7 @@ import {
 } from '../../input/backup-list.ts';
 import { timeInName } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
+import { parseBackupName } from '../backup/name.ts';
 
 /**
  * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,
@@ -70,6 +72,8 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
   const { modifiedMs, sizeBytes } = stat
     ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
     : (listed ?? {});
+  // A copy or an upload gives a file a new time. The name from `backup` has the exact one.
+  const takenMs = parseBackupName(basename(path))?.timeMs ?? Infinity;
   const state = stateOf(report, sizeBytes !== undefined);
   const finding = findings.find(countsAsDamage);
   const problem = finding
@@ -84,7 +88,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     state,
     kind,
     verdict,
-    modifiedMs,
+    modifiedMs: modifiedMs && Math.min(modifiedMs, takenMs),
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
