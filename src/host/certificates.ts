@@ -84,13 +84,15 @@ function parseOrSkip(pem: string): X509Certificate[] {
 
 const isSecure = (url: string): boolean => addressOf(url).isSecure;
 
-/** Returns the key pairs that etcd and its local clients use. Only the files of a side with TLS count. */
+export const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boolean =>
+  settingList(settings, `listen-${side}-urls`).some(isSecure);
+
+/** Returns the key pairs that etcd and its local clients use. */
 export function readPairFiles(host: Host): PairFile[] {
   const pairOf = (role: PairFile['role'], ...flags: [ServeFlag, ServeFlag, ServeFlag]): PairFile[] => {
     const [cert, ...others] = flags.map((flag) => settingPath(host, flag));
     return cert === undefined ? [] : [readPairFile(role, [cert, ...others])];
   };
-  const listens = (flag: ServeFlag): boolean => settingList(host.settings, flag).some(isSecure);
   const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
     readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
   );
@@ -100,8 +102,9 @@ export function readPairFiles(host: Host): PairFile[] {
     ...pairOf('peer client', 'peer-client-cert-file', 'peer-client-key-file', 'peer-trusted-ca-file'),
   ];
   return [
-    ...(listens('listen-peer-urls') ? ofPeers : []),
-    ...(listens('listen-client-urls') ? ofClients : []),
+    // etcd loads the files for the calls to its peers even without TLS.
+    ...ofPeers.filter(({ problem }) => problem !== undefined || listensWithTls(host, 'peer')),
+    ...(listensWithTls(host, 'client') ? ofClients : []),
   ];
 }
 
@@ -165,10 +168,15 @@ export function hostConnectionOf(
 ): Pick<EndpointOptions, 'endpoint' | 'caFile' | 'certFile' | 'keyFile' | 'skipsVerify'> {
   const { settings, manifestFault: fault, source } = host;
   // The default endpoint may be that of another etcd.
-  if (fault?.kind === 'invalid' || fault?.kind === 'missing')
+  const obstacle =
+    (fault?.kind === 'invalid' && fault.reason) ||
+    (fault?.kind === 'missing' && 'it does not exist') ||
+    (settings.mistyped?.includes('listen-client-urls') && 'listen-client-urls has the wrong type') ||
+    settings.fileFault;
+  if (obstacle)
     throw new ToolError(
       'host.none',
-      `cannot read the endpoint from ${source}: ${fault.kind === 'invalid' ? fault.reason : 'it does not exist'}`,
+      `cannot read the endpoint from ${settings.file ?? source}: ${obstacle}`,
       {
         hint: 'pass --endpoints with the TLS files, or run: etcdkit doctor',
       },

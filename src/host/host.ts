@@ -19,6 +19,8 @@ export interface Mount {
 export interface ClientFiles {
   /** Set if the API server uses the files. Other files are for operators. */
   isApiServer?: boolean;
+  /** The endpoints of the API server. They can be those of other members. */
+  urls?: readonly string[];
   caFile: string | undefined;
   certFile: string;
   keyFile: string;

@@ -38,15 +38,19 @@ export function listPids(proc = '/proc'): number[] {
   return names.filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
-/** Returns the targets of the open descriptors of a process: paths, and names such as `socket:[123]`. */
-export function openFilesOf(pid: number): string[] {
+/** Returns the open descriptors of a process. A target is a path, or a name such as `socket:[123]`. */
+export function listOpenFiles(pid: number): Array<{ link: string; target: string }> {
   const names = orNothing(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
-  return names.flatMap((name) => readProcessLink(`/proc/${pid}/fd/${name}`) ?? []);
+  return names.flatMap((name) => {
+    const link = `/proc/${pid}/fd/${name}`;
+    const target = readProcessLink(link);
+    return target === undefined ? [] : { link, target };
+  });
 }
 
 /** Returns whether a process has the database of any member open. */
 export const hasMemberOpen = (pid: number): boolean =>
-  openFilesOf(pid).some((path) => path.includes('/member/snap/db'));
+  listOpenFiles(pid).some(({ target }) => target.includes('/snap/db'));
 
 /** Returns a name such as `process 412 (nginx)`. The arguments are left out, because they can hold secrets. */
 export function describeProcess(pid: number | undefined): string {
@@ -92,7 +96,7 @@ function endOf(text: string): SocketEnd {
 export function socketOwners(): Map<string, number> {
   const owners = new Map<string, number>();
   for (const pid of listPids())
-    for (const name of openFilesOf(pid))
+    for (const { target: name } of listOpenFiles(pid))
       if (name.startsWith('socket:[')) owners.set(name.slice('socket:['.length, -1), pid);
   return owners;
 }

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { hostConnectionOf } from '../../src/host/certificates.ts';
 import { findHost } from '../../src/host/find.ts';
 import { dataDirOf, type Host } from '../../src/host/host.ts';
 import { settingText } from '../../src/host/settings/launch.ts';
+import { launchErrorsOf } from '../../src/host/settings/version-check.ts';
 import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
 
 const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
@@ -130,3 +132,22 @@ for (const [files, expected] of [
 ] as const)
   test(`reads no etcd from ${Object.keys(files)[0]}`, (t) =>
     assert.throws(() => hostIn(t, files), { code: 'host.none', ...expected }));
+
+const withConfigFile = (t: TestContext, yaml: string): Host =>
+  hostIn(t, {
+    [UNIT]: UNIT_TEXT,
+    'etc/default/etcd': 'DAEMON_ARGS=--config-file /etc/etcd.yml',
+    'etc/etcd.yml': yaml,
+  });
+
+test('rejects a value of the wrong type only for the versions that know its key', (t) => {
+  const host = withConfigFile(t, 'proxy: off\nlisten-client-urls: http://127.0.0.1:1\n');
+  assert.deepEqual(launchErrorsOf(host.settings, ['3.6']), []);
+  assert.match(launchErrorsOf(host.settings, ['3.5']).join(), /^proxy in .* has the wrong type$/);
+  assert.equal(hostConnectionOf(host).endpoint, 'http://127.0.0.1:1');
+});
+
+test('does not take the default endpoint for that of an unreadable configuration', (t) => {
+  for (const yaml of ['a: [', 'listen-client-urls: 1'])
+    assert.throws(() => hostConnectionOf(withConfigFile(t, yaml)), { code: 'host.none' });
+});

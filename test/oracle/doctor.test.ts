@@ -337,3 +337,55 @@ test('finds the data above a data directory that is too deep', { skip: fullOnly 
   assert.match(text, /the settings name another directory/);
   assert.doesNotMatch(text, /member remove/);
 });
+
+for (const version of ['3.5', '3.6'] as const)
+  for (const [title, change] of Object.entries({
+    deleted: (member: string) => rmSync(member, { recursive: true }),
+    replaced: (member: string) => {
+      renameSync(member, `${member}.old`);
+      cpSync(`${member}.old`, member, { recursive: true });
+    },
+  }))
+    test(
+      `saves a running member whose directory was ${title}, with etcd ${version}`,
+      { skip: fullOnly || skipReason(version) },
+      async (t) => {
+        const [a, b, c] = (await Site.start(t, 'systemd', version)).nodes;
+        for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
+        await a.untilServing();
+        change(join(a.dataDir, 'member'));
+        await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
+        const report = await examine(a);
+        assert.deepEqual(report.causes, ['data-detached'], report.text);
+        await runAsPrinted(a, (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!);
+        assert.match((await a.shell('etcdkit kv get backup.db last')).stdout, /acknowledged/);
+      },
+    );
+
+test(
+  'compares the server certificate with the URL that the API server calls',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const [a] = (await Site.start(t, 'kubeadm', '3.6')).nodes;
+    await a.issue('api');
+    const args = [
+      `--etcd-servers=${a.clientUrl.replace('127.0.0.1', 'localhost')}`,
+      `--etcd-certfile=${PKI}/api.crt`,
+      `--etcd-keyfile=${PKI}/api.key`,
+    ];
+    a.write(
+      '/etc/kubernetes/manifests/kube-apiserver.yaml',
+      podManifest({ args }).replace('- etcd\n', '- kube-apiserver\n'),
+    );
+    assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
+    await a.issue('server', { names: ['127.0.0.1', 'localhost'] });
+    await assertNoAlarm(a);
+  },
+);
+
+test('does not run a script in the place of etcd', { skip: fullOnly || skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  a.write('/usr/bin/etcd', `#!/bin/sh\ntouch ${a.path('/ran')}\n`, 0o755);
+  await assertNoAlarm(a);
+  assert.ok(!readdirSync(a.root).includes('ran'));
+});

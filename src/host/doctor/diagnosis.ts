@@ -22,7 +22,7 @@ const REPLACED: readonly string[] = [...IDENTITY, ...DAMAGE, 'entries-lost', 'di
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
-const SETUP = ['binary-too-old', 'bad-setting', 'data-off-volume'] as const;
+const SETUP = ['binary-too-old', 'bad-setting', 'data-off-volume', 'data-detached'] as const;
 
 /** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
 const CHECKS = [
@@ -30,6 +30,7 @@ const CHECKS = [
   ['manifest-doubled', 'cause', settings.checkDoubledManifest],
   ['binary-too-old', 'start', settings.checkVersion],
   ['data-off-volume', 'cause', settings.checkDataVolume],
+  ['data-detached', 'cause', data.checkDetached, 'data-off-volume'],
   ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
@@ -55,8 +56,8 @@ const CHECKS = [
   ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
   ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
   ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
-  ['database-damaged', 'start', data.checkDatabase],
-  ['wal-damaged', 'cause', data.checkWalDamage, 'database-damaged', 'other-cluster'],
+  ['database-damaged', 'start', data.checkDatabase, 'data-detached'],
+  ['wal-damaged', 'cause', data.checkWalDamage, 'data-detached', 'database-damaged', 'other-cluster'],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
   ['data-incompatible', 'start', data.checkStartObstacle, ...DAMAGE],
   ['diverged', 'cause', data.checkDivergence, ...IDENTITY, ...DAMAGE, 'entries-lost'],
@@ -81,6 +82,7 @@ const CHECKS = [
     'new-cluster',
     'warning',
     membership.checkNewCluster,
+    'data-detached',
     ...IDENTITY,
     ...DAMAGE,
     'nested-restore',

@@ -147,14 +147,14 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
     const after = facts.machine && (await readMachine(host));
     if (!after || haveSameProcesses(facts.machine!, after)) return facts;
     if (Date.now() < endMs && !options.signal?.aborted) continue;
-    const machine = { ...after, pid: undefined, portHolders: [], lockHolder: undefined };
+    const machine = { ...after, pid: undefined, portHolders: [], lockHolder: undefined, detached: [] };
     return { ...facts, machine, isRunning: false, own: {} };
   }
 }
 
 function haveSameProcesses(a: MachineFacts, b: MachineFacts): boolean {
-  const textOf = ({ pid, portHolders, lockHolder }: MachineFacts): string =>
-    JSON.stringify([pid, portHolders, lockHolder]);
+  const textOf = ({ pid, portHolders, lockHolder, detached }: MachineFacts): string =>
+    JSON.stringify([pid, portHolders, lockHolder, detached]);
   return textOf(a) === textOf(b);
 }
 

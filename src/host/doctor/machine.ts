@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { createServer, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { lockHolderIn } from '../../bytes/disk/lock.ts';
 import { type FileIdentity, identityOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
@@ -11,10 +11,11 @@ import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { type MinorVersion, parseVersion } from '../../store/versions.ts';
-import { dataDirOf, type Host, mountOf } from '../host.ts';
+import { dataDirOf, type Host, hostWalDirOf, mountOf } from '../host.ts';
 import {
   describeProcess,
   hasMemberOpen,
+  listOpenFiles,
   listSockets,
   readProcessFile,
   type SocketEnd,
@@ -31,6 +32,7 @@ const LISTEN_FLAGS = [
   'listen-client-http-urls',
   'listen-metrics-urls',
 ] as const;
+const ELF_MAGIC = '\x7fELF';
 const PROGRAM_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
 
 /** A process other than this etcd. */
@@ -40,6 +42,15 @@ export interface Holder {
   description: string;
   /** Whether it is itself a member of some cluster. */
   isMember: boolean;
+}
+
+/** An open file that was deleted, moved or replaced. */
+export interface DetachedFile {
+  part: 'database' | 'WAL';
+  /** The link below `/proc` that still opens it. */
+  link: string;
+  /** Undefined if it was deleted. */
+  path: string | undefined;
 }
 
 export interface MachineFacts {
@@ -52,6 +63,10 @@ export interface MachineFacts {
   /** Listen URLs whose address is on no interface. */
   unboundUrls: string[];
   addresses: string[];
+  /** The endpoints of the API server that lead to a client port of this etcd. */
+  clientUrls: string[];
+  /** The files of the data that `pid` has open, and that its settings no longer lead to. */
+  detached: DetachedFile[];
   /** Guessed peer URLs of the processes that are connected to the peer port. */
   callerUrls: string[];
 }
@@ -78,12 +93,17 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     const socket = sockets.find(({ isListening, local }) => isListening && overlaps(local, tcpEndOf(url)));
     return socket ? { url, pid: owners.get(socket.inode) } : [];
   });
-  const database = identityIfVisible(memberDatabaseOf(join(dataDirOf(host), 'member')));
+  const databasePath = memberDatabaseOf(join(dataDirOf(host), 'member'));
+  const database = identityIfVisible(databasePath);
   const writers = database ? writersOf(database) : [];
+  const hasDeleted = (pid: number): boolean =>
+    listOpenFiles(pid).some(({ target }) => target === `${databasePath} (deleted)`);
   // etcd listens before it opens its database, and keeps running if that is deleted.
   const listening = listeners
     .map((one) => one.pid)
-    .find((one) => one !== undefined && (writers.includes(one) || hasSameSettings(one, host)));
+    .find(
+      (one) => one !== undefined && (writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one)),
+    );
   const locker = database && lockHolderIn(readProcessFile('/proc/locks') ?? '', database);
   const lockPid =
     locker === undefined
@@ -97,6 +117,9 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   // An etcd in a crash loop can have ended meanwhile.
   const isStillLocked =
     locker !== undefined && lockHolderIn(readProcessFile('/proc/locks') ?? '', database!) === locker;
+  const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
+    list.map(({ address }) => address),
+  );
   return {
     pid,
     portHolders: listeners
@@ -104,9 +127,45 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
       .map((one) => ({ ...one, ...holderOf(one.pid) })),
     lockHolder: !isStillLocked || (pid !== undefined && lockPid === pid) ? undefined : holderOf(lockPid),
     unboundUrls: urls.filter((_, at) => !isBound[at]),
-    addresses: Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)),
+    addresses,
+    clientUrls: localClientUrls(host, addresses),
+    detached: pid === undefined ? [] : findDetached(pid, readRunningHost(pid) ?? host),
     callerUrls: callersOf(host, { sockets, owners }),
   };
+}
+
+function localClientUrls({ clients, settings }: Host, addresses: readonly string[]): string[] {
+  const listened = settingList(settings, 'listen-client-urls').map(tcpEndOf);
+  return clients
+    .flatMap(({ urls = [] }) => urls)
+    .filter((url) => {
+      const end = URL.canParse(url) ? tcpEndOf(url) : undefined;
+      return end && addresses.includes(end.host) && listened.some((one) => overlaps(end, one));
+    });
+}
+
+/** etcd keeps its database and its last WAL segments open, and serves from them whatever happens to their paths. */
+function findDetached(pid: number, host: Host): DetachedFile[] {
+  const open = listOpenFiles(pid).map(({ link, target }) => ({
+    link,
+    name: target.replace(/ \(deleted\)$/, ''),
+    isDeleted: target.endsWith(' (deleted)'),
+  }));
+  const parts = [
+    ['database', /\/snap[^/]*\/db[^/]*$/, () => memberDatabaseOf(join(dataDirOf(host), 'member'))],
+    ['WAL', /\.wal$/, (name: string) => join(hostWalDirOf(host), basename(name))],
+  ] as const;
+  return parts.flatMap(([part, pattern, expectedPath]) => {
+    const files = open.filter(({ name }) => pattern.test(name));
+    const isAttached = files.some(({ link, name }) => isSameFile(link, expectedPath(name)));
+    const last = files.at(-1);
+    return last && !isAttached ? { part, link: last.link, path: last.isDeleted ? undefined : last.name } : [];
+  });
+}
+
+function isSameFile(path: string, otherPath: string): boolean {
+  const [one, other] = [path, otherPath].map(identityIfVisible);
+  return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
 }
 
 function identityIfVisible(path: string): FileIdentity | undefined {
@@ -199,7 +258,7 @@ export async function readHostVersion(
     ? [version.program]
     : PROGRAM_DIRECTORIES.map((one) => join(one, version.program));
   const program = paths.flatMap((path) => [root.resolve(path), join(root.path, path)]).find(isFile);
-  if (program === undefined || root.isForeign || mayStartMember(program)) return undefined;
+  if (program === undefined || root.isForeign || !passesArguments(program)) return undefined;
   const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: { PATH: process.env['PATH'] } } as const;
   const text = await new Promise<string>((resolve) =>
     execFile(program, ['--version'], limits, (_, stdout) => resolve(stdout)),
@@ -207,9 +266,15 @@ export async function readHostVersion(
   return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
 }
 
-/** Returns whether a program is a script that starts a container, or has flags of its own and may ignore ours. */
-function mayStartMember(program: string): boolean {
-  using source = openFile(program);
-  const head = Buffer.from(readAt(source, 0, Math.min(source.size, 4096))).toString();
-  return head.startsWith('#!') && /\b(?:docker|podman|nerdctl|ctr)\b|\s--\w|ETCD_/.test(head);
+/** Returns whether a program is a binary, or a script that only runs one. Any other script may start a member. */
+function passesArguments(program: string): boolean {
+  const head = headOf(program);
+  if (head.startsWith(ELF_MAGIC)) return true;
+  const [, target] = /^#!.*\nexec '?(\/[^\s']+)'?(?: etcd)? "\$@"\s*$/.exec(head) ?? [];
+  return target !== undefined && isFile(target) && headOf(target).startsWith(ELF_MAGIC);
+}
+
+function headOf(path: string): string {
+  using source = openFile(path);
+  return Buffer.from(readAt(source, 0, Math.min(source.size, 4096))).toString();
 }

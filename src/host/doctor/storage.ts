@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isDirectory, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
-import type { PairFile } from '../certificates.ts';
+import { listensWithTls, type PairFile } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn, settingPath } from '../host.ts';
 import type { Account } from '../root.ts';
 import { settingList, settingText } from '../settings/launch.ts';
@@ -95,13 +95,14 @@ export function findUncreatable(host: Host): string[] {
 }
 
 /** Returns the revocation lists and the keys for tokens that the settings name, and that do not exist. */
-export function findMissingFiles({ settings, view }: Host): string[] {
+export function findMissingFiles(host: Host): string[] {
+  const { settings, view } = host;
   const keys = settingList(settings, 'auth-token').flatMap(
     (option) => /^(?:pub|priv)-key=(.+)/.exec(option)?.[1] ?? [],
   );
-  const lists = [settingText(settings, 'peer-crl-file'), settingText(settings, 'client-crl-file')].filter(
-    Boolean,
-  );
+  const lists = (['peer', 'client'] as const)
+    .filter((side) => listensWithTls(host, side))
+    .flatMap((side) => settingText(settings, `${side}-crl-file`) || []);
   const paths = [...lists, ...keys].map((path) => localPathIn(view, path));
   return paths.filter((path) => accessError(path, constants.F_OK) === 'ENOENT');
 }

@@ -240,8 +240,9 @@ export function apiServerOf(root: Root): { servers: string[]; clients: ClientFil
   const [caFile, certFile, keyFile] = ['cafile', 'certfile', 'keyfile']
     .map((name) => flag(`etcd-${name}`))
     .map((path) => path && localPathIn(program.view, path));
+  const servers = flag('etcd-servers')?.split(',') ?? [];
   return {
-    servers: flag('etcd-servers')?.split(',') ?? [],
-    clients: certFile && keyFile ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
+    servers,
+    clients: certFile && keyFile ? [{ isApiServer: true, urls: servers, caFile, certFile, keyFile }] : [],
   };
 }

@@ -64,11 +64,20 @@ interface Reading {
   settings: Map<ServeFlag, Setting>;
   /** Keys that etcd does not recognize. */
   unknown: string[];
+  /** The error for each value of the wrong type. A version that lacks the key ignores the value. */
+  mistyped: Map<ServeFlag, UsageError>;
 }
 
 /** Reads the file. Throws `usage` if it is unreadable, is not YAML, or has a value of the wrong type. */
 export function readConfigFile(file: string): Pick<Reading, 'settings' | 'unknown'> {
-  const reading: Reading = { file, settings: new Map(), unknown: [] };
+  const reading = readConfigFileLeniently(file);
+  for (const error of reading.mistyped.values()) throw error;
+  return reading;
+}
+
+/** Like {@link readConfigFile}, but returns the keys whose values have the wrong type. */
+export function readConfigFileLeniently(file: string): Omit<Reading, 'file'> {
+  const reading: Reading = { file, settings: new Map(), unknown: [], mistyped: new Map() };
   const root = parseFile(file);
   if (root === null || root === undefined) return reading;
   for (const [key, value] of Object.entries(asGroup(root, 'the file', file))) {
@@ -111,11 +120,9 @@ function readKey(key: string, name: string, value: unknown, reading: Reading): v
   const origin = `${key} in ${reading.file}`;
   if (text === undefined) {
     const { kind } = SERVE_FLAGS[name];
-    throw new UsageError('usage', `${origin} must be ${EXPECTED[kind]}, not ${JSON.stringify(value)}`, {
-      where: { field: key },
-    });
-  }
-  reading.settings.set(name, { text, origin });
+    const message = `${origin} must be ${EXPECTED[kind]}, not ${JSON.stringify(value)}`;
+    reading.mistyped.set(name, new UsageError('usage', message, { where: { field: key } }));
+  } else reading.settings.set(name, { text, origin });
 }
 
 const EXPECTED = {

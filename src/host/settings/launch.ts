@@ -3,7 +3,7 @@
  * setting is either a flag or a variable (etcd v3.6 server/etcdmain/config.go). No message repeats a value, which can be a secret.
  */
 import { isInaccessible, ToolError } from '../../errors.ts';
-import { readConfigFile, type Setting } from './config-file.ts';
+import { readConfigFileLeniently, type Setting } from './config-file.ts';
 import {
   isServeFlag,
   OWN_FLAGS,
@@ -28,6 +28,10 @@ export interface EtcdSettings {
   file: string | undefined;
   /** Keys of that file which no etcd knows. */
   unknownKeys: readonly string[];
+  /** Settings of that file whose values have the wrong type. They are not in `values`. */
+  mistyped?: readonly ServeFlag[];
+  /** Set if that file could not be parsed, so that `values` is empty. */
+  fileFault?: string;
   /** Reasons why every version of etcd rejects the launch. */
   errors: readonly string[];
 }
@@ -60,8 +64,8 @@ export function readLaunch({ args, environment }: Launch, resolve: (path: string
 
 function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 'errors'>): EtcdSettings {
   try {
-    const { settings, unknown } = readConfigFile(file);
-    return { values: settings, flags, file, unknownKeys: unknown, errors };
+    const { settings, unknown, mistyped } = readConfigFileLeniently(file);
+    return { values: settings, flags, file, unknownKeys: unknown, mistyped: [...mistyped.keys()], errors };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     const { code } = (error.cause ?? {}) as NodeJS.ErrnoException;
@@ -72,12 +76,12 @@ function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 
     const line = (error.cause as { linePos?: Array<{ line: number }> } | undefined)?.linePos?.[0]?.line;
     const fault =
       code === undefined
-        ? `${error.where?.field ?? 'a value'} has the wrong type`
+        ? 'it or one of its groups does not hold keys and values'
         : line === undefined
           ? 'it is missing'
           : `line ${line} is not valid YAML`;
     const reason = `cannot read the configuration file ${file}: ${fault}`;
-    return { values: new Map(), flags, file, unknownKeys: [], errors: [...errors, reason] };
+    return { values: new Map(), flags, file, unknownKeys: [], fileFault: fault, errors: [...errors, reason] };
   }
 }
 

@@ -6,8 +6,8 @@ import { isIP } from 'node:net';
 import { parseDuration } from '../../bytes/text/duration.ts';
 import { type ErrorCode, type Finding, type Severity, UsageError } from '../../errors.ts';
 import { type Address, addressOf, parseUrls } from '../../format/urls.ts';
-import { isSupportedVersion, type Version } from '../../store/versions.ts';
-import { readConfigFile, type Setting } from './config-file.ts';
+import { isSupportedVersion, SUPPORTED_VERSIONS, type Version } from '../../store/versions.ts';
+import { readConfigFileLeniently, type Setting } from './config-file.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 import { type EtcdSettings, parseGoBoolean } from './launch.ts';
@@ -23,9 +23,10 @@ type Settings = ReadonlyMap<ServeFlag, Setting>;
 
 const CODE: ErrorCode = 'upgrade.setting';
 
-/** Checks a configuration file against version `to`. Throws `usage` if no etcd version could read it. */
+/** Checks a configuration file against version `to`. Throws `usage` if that version could not read it. */
 export function judgeConfigFile(file: string, to: Version): ConfigVerdict {
-  const { settings: values, unknown: unknownKeys } = readConfigFile(file);
+  const { settings: values, unknown: unknownKeys, mistyped } = readConfigFileLeniently(file);
+  for (const [name, error] of mistyped) if (isKnownTo(to, name)) throw error;
   return judgeSettings({ values, unknownKeys, file, flags: new Map(), errors: [] }, to, file);
 }
 
@@ -37,7 +38,7 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
     const where = { file: given.file ?? file, ...(key !== undefined && { field: key }) };
     findings.push({ code: CODE, severity, where, message, ...(hint ? { hint } : {}) });
   };
-  for (const message of launchErrorsOf(given)) found('fatal', undefined, message);
+  for (const message of launchErrorsOf(given, [to])) found('fatal', undefined, message);
   for (const name of unknownFlagsOf(given, to)) {
     const other = isServeFlag(name) ? settingIn(to, name, flags.get(name)!) : undefined;
     const written = other?.includes(': ') ? other.replaceAll(/([\w-]+): /g, '--$1=') : `--${other}`;
@@ -76,9 +77,12 @@ export function unknownFlagsOf({ flags }: EtcdSettings, to: Version): string[] {
   return [...flags.keys()].filter((name) => !isServeFlag(name) || !isKnownTo(to, name));
 }
 
-/** Returns the reasons why every version exits at these settings. */
-export function launchErrorsOf(settings: EtcdSettings): string[] {
-  const { values, errors, file } = settings;
+/** Returns the reasons why each of the versions exits at these settings. */
+export function launchErrorsOf(
+  settings: EtcdSettings,
+  versions: readonly Version[] = SUPPORTED_VERSIONS,
+): string[] {
+  const { values, errors, file, mistyped = [] } = settings;
   const invalid = [...values].flatMap(([name, { text, origin }]) => {
     const expected = expectedForm(name, text);
     return expected === undefined ? [] : `${origin} must be ${expected}`;
@@ -89,14 +93,26 @@ export function launchErrorsOf(settings: EtcdSettings): string[] {
     Number(values.get('heartbeat-interval')?.text ?? 100),
     Number(values.get('election-timeout')?.text ?? 1000),
   ];
+  if (heartbeatMs === 0) invalid.push('heartbeat-interval must be above 0');
   if (5 * heartbeatMs > electionMs || electionMs > 50_000)
     invalid.push('election-timeout must be from five times heartbeat-interval to 50000');
   return [
     ...errors,
+    ...mistyped
+      .filter((name) => versions.every((version) => isKnownTo(version, name)))
+      .map((name) => `${name} in ${file} has the wrong type`),
     ...invalid,
     ...(isUnadvertised ? [`${listens.origin} needs --advertise-client-urls`] : []),
   ];
 }
+
+/** The settings that accept only a few words. */
+const WORDS: Partial<Record<ServeFlag, readonly string[]>> = {
+  'initial-cluster-state': ['new', 'existing'],
+  'auto-compaction-mode': ['periodic', 'revision'],
+  'tls-min-version': ['TLS1.2', 'TLS1.3'],
+  'tls-max-version': ['TLS1.2', 'TLS1.3'],
+};
 
 /** Returns undefined if the text is valid. */
 function expectedForm(name: ServeFlag, text: string): string | undefined {
@@ -105,8 +121,9 @@ function expectedForm(name: ServeFlag, text: string): string | undefined {
   if (kind === 'integer') return /^[-+]?(?:\d+|0[box])[\da-f_]*$/i.test(text) ? undefined : 'a whole number';
   if (kind === 'duration')
     return typeof parseDuration(text) === 'number' ? undefined : 'a duration with a unit';
-  if (name === 'initial-cluster-state')
-    return ['', 'new', 'existing'].includes(text) ? undefined : 'new or existing';
+  const words = WORDS[name];
+  if (words)
+    return ['', ...words].includes(text) ? undefined : `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
   if (name === 'auto-compaction-retention')
     return /^\d*$/.test(text) || typeof parseDuration(text) === 'number'
       ? undefined

@@ -6,6 +6,7 @@ import { affectedBy } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
+import { isNewer } from '../../../member/upgrade.ts';
 import { formatMinor } from '../../../store/versions.ts';
 import { hostConnectionOf } from '../../certificates.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
@@ -23,6 +24,7 @@ import {
   quorumOf,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
+import type { DetachedFile } from '../machine.ts';
 import {
   askPeerStep,
   ctlCommand,
@@ -34,6 +36,7 @@ import {
   settingsPlace,
   startSteps,
   step,
+  stopSteps,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -79,34 +82,64 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
   };
 }
 
-export const checkDatabase: HostCheck = (facts) => {
-  const { isRunning, data, host } = facts;
-  if (!isRunning || !data.isDatabaseMissing || data.wal !== 'used') return damageIn(facts, 'database');
+export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
+
+/** Returns the step that saves the data of a running etcd whose database may have left its path. */
+function saveStep(facts: HostFacts, database: DetachedFile | undefined): RemedyStep {
+  // Before 3.6, etcd opens the path of its database again for a backup.
+  return !database || (facts.version && !isNewer('3.6.0', facts.version))
+    ? step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`)
+    : step(
+        'Stop all clients of etcd, and copy its open database. A restore of that needs --skip-hash-check',
+        `sleep 1; cp ${database.link} backup.db`,
+        'etcdkit verify backup.db',
+      );
+}
+
+export const checkDetached: HostCheck = (facts) => {
+  const { machine, data, host, isRunning } = facts;
+  if (!isRunning || !machine) return undefined;
+  if (machine.pid === undefined) {
+    const sign =
+      data.isDatabaseMissing || data.wal === 'absent' ? `${dataDirOf(host)} lacks files, and ` : '';
+    return notChecked(`${sign}the processes are hidden; run this as root`);
+  }
+  if (machine.detached.length === 0) return undefined;
+  if (data.accessError !== undefined) return notChecked(`${data.accessError}; run this as root`);
+  const next =
+    knownMembersOf(facts).length > 1
+      ? [
+          step(
+            'If this has happened on most members, restore all of them from that backup instead of the next steps.',
+          ),
+          ...stopSteps(facts),
+          step('Show the remaining steps', doctorCommand(facts)),
+        ]
+      : [
+          step(
+            'Restore it with etcdkit restore, unless the files that are now in the data directory are the wanted ones.',
+          ),
+        ];
   return {
-    summary: 'the database was deleted',
-    proof: [`etcd runs, but ${dataDirOf(host)} has no member/snap/db`],
+    summary: 'etcd runs on files that are no longer in its data directory',
+    proof: machine.detached.map(
+      ({ part, path }) =>
+        `the ${part} that process ${machine.pid} writes to ${path === undefined ? `was deleted from ${part === 'WAL' ? hostWalDirOf(host) : dataDirOf(host)}` : `is now ${path}`}`,
+    ),
     steps: [
-      step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`),
-      ...(knownMembersOf(facts).length > 1 ? repairSteps(facts) : [step('Restore it with etcdkit restore.')]),
+      saveStep(
+        facts,
+        machine.detached.find(({ part }) => part === 'database'),
+      ),
+      ...next,
     ],
-    avoid: 'Do not restart etcd: only its open file has the data.',
+    avoid: 'Do not restart etcd before the backup: it would start without the data that it serves now.',
   };
 };
 
 export const checkWalDamage: HostCheck = (facts) => {
   const { data, own, host } = facts;
   const [committed = 0, applied = 0] = [own.metrics?.commitIndex, data.schema?.consistentIndex];
-  const isDeleted = data.wal === 'absent' && applied > 0 && facts.strandedWalDir === undefined;
-  if (own.metrics?.hasLeader && isDeleted && knownMembersOf(facts).length === 1)
-    return {
-      summary: 'the WAL is missing',
-      proof: [`etcd runs, but ${hostWalDirOf(host)} has no WAL`],
-      steps: [
-        step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`),
-        step('Restore it with etcdkit restore.'),
-      ],
-      avoid: 'Do not restart etcd before that: it would begin a new WAL, and skip the writes to it.',
-    };
   // The only voter commits its whole WAL once it leads, and the database was read before the metrics.
   const isBehind =
     own.metrics?.hasLeader && knownMembersOf(facts).length === 1 && committed > 0 && committed < applied;

@@ -1,7 +1,9 @@
 /** Checks of permissions, addresses, ports, locks and disks. */
+import { join } from 'node:path';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
-import { dataDirOf, settingPath } from '../../host.ts';
+import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
+import { dataDirOf, hostWalDirOf } from '../../host.ts';
 import { knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Holder } from '../machine.ts';
@@ -28,8 +30,13 @@ export const checkPermissions: HostCheck = (facts) => {
   const { uid, gids } = host.account!;
   const pathsOf = (part: string): string[] =>
     denials.filter((one) => one.part === part).map(({ path }) => pathArgument(path));
-  const trees = [dataDirOf(host), settingPath(host, 'wal-dir')]
-    .flatMap((path) => (path === undefined ? [] : pathArgument(path)))
+  // The data directory can also hold the files of other programs.
+  const dataDir = dataDirOf(host);
+  const denied = denials.filter(({ part }) => part === 'data').map(({ path }) => `${path}/`);
+  const top = denied.includes(`${dataDir}/`) ? pathArgument(dataDir) : '';
+  const trees = [join(dataDir, MEMBER_DIRECTORY), hostWalDirOf(host)]
+    .filter((tree) => denied.some((path) => path.startsWith(`${tree}/`)))
+    .map(pathArgument)
     .join(' ');
   const files = pathsOf('file').join(' ');
   // A mode for all users could expose the keys that only such a directory protects.
@@ -39,9 +46,8 @@ export const checkPermissions: HostCheck = (facts) => {
       : [`chgrp ${gids[0]} ${pathArgument(path)}`, `chmod g+x ${pathArgument(path)}`];
   const commands = [
     ...denials.filter(({ part }) => part === 'parent').flatMap(enter),
-    ...(pathsOf('data').length > 0
-      ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`]
-      : []),
+    ...(top ? [`chown ${uid}:${gids[0]} ${top}`, `chmod u+rwx ${top}`] : []),
+    ...(trees ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
     ...(files ? [`chown ${uid} ${files}`, `chmod u+r ${files}`] : []),
   ];
   return {

@@ -263,19 +263,19 @@ function wrongNames(facts: HostFacts): Mismatch[] {
   const { settings } = facts.host;
   const peerUrls = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? facts.ownUrls;
   const urlsByRole = {
-    server: settingList(settings, 'advertise-client-urls'),
+    server: [...settingList(settings, 'advertise-client-urls'), ...(facts.machine?.clientUrls ?? [])],
     peer: hasPeers(facts) ? peerUrls : [],
   };
   return facts.pairs.flatMap((pair) => {
     const [leaf] = pair.certificates;
     const urls = pair.role === 'server' || pair.role === 'peer' ? urlsByRole[pair.role] : [];
     const hosts = urls.filter((url) => url.startsWith('https:')).map((url) => URL.parse(url)?.hostname ?? '');
-    const lacking = hosts.filter(
+    const lacking = [...new Set(hosts)].filter(
       (host) => leaf && !['0.0.0.0', '[::]', ''].includes(host) && !isForHost(leaf, host),
     );
     return lacking.map((host) => ({
       pair,
-      text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but this member advertises ${host}`,
+      text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but ${pair.role === 'peer' ? 'its peers' : 'its clients'} call ${host}`,
     }));
   });
 }
