@@ -9,6 +9,8 @@ import { cut } from './print/table.ts';
 const APPEARS_AFTER_MS = 1000;
 const REDRAW_MS = 100;
 const BAR_WIDTH = 16;
+/** A narrower terminal gets only the percentage, so that the name of the phase fits. */
+const BAR_COLUMNS_MIN = 45;
 const WIPE = '\r\u001b[K';
 
 export interface ProgressOptions {
@@ -39,7 +41,7 @@ export class Progress {
     this.#phaseCount ??= phaseCount;
   }
 
-  /** Starts a phase. One that only prepares an input has no share of the bar, and shows its own progress beside its name. */
+  /** Starts a phase. One that only prepares an input has no share of the bar, and shows its bytes beside its name. */
   start(label: string, { isPreparation = false } = {}): ProgressSink {
     const options = this.#options;
     const index = isPreparation ? undefined : this.#startedCount++;
@@ -51,7 +53,7 @@ export class Progress {
       const now = options.now();
       if (now - this.#beganAt < APPEARS_AFTER_MS || now - this.#drawnAt < REDRAW_MS) return;
       this.#drawnAt = now;
-      const amount = total <= 0 ? ` ${humanizeBytes(done)}` : hasShare ? '' : ` ${Math.floor(own * 100)}%`;
+      const amount = done > 0 && (isPreparation || total <= 0) ? ` ${humanizeBytes(done)}` : '';
       this.#draw(label, `${amount}  ${clock((now - this.#beganAt) / 1000)}`);
     };
   }
@@ -67,7 +69,7 @@ export class Progress {
   #draw(label: string, end: string): void {
     const width = Math.max(0, this.#options.width() - 1);
     const bar = '='.repeat(Math.round(this.#part * BAR_WIDTH)).padEnd(BAR_WIDTH);
-    const start = `[${bar}] ${String(Math.floor(this.#part * 100)).padStart(3)}%  `;
+    const start = `${width < BAR_COLUMNS_MIN ? '' : `[${bar}] `}${String(Math.floor(this.#part * 100)).padStart(3)}%  `;
     const shown = cut(label, Math.max(1, width - start.length - end.length));
     this.#isShown = true;
     this.#options.write(WIPE + cut(start + shown + end, width));

@@ -15,7 +15,7 @@ export interface Context {
   disk: Disk;
   /** Aborted on Ctrl-C; operations then clean up and throw `interrupted`. */
   signal?: AbortSignal;
-  /** Starts a phase, and returns a sink for its done and total amounts. A preparation, such as a download, is not counted. */
+  /** Starts a phase, and returns a sink for its done and total amounts. A preparation, such as a download, counts bytes and is not a phase. */
   progress?: (label: string, options?: { isPreparation: boolean }) => ProgressSink;
   /** Receives the number of phases before the first one starts, if there are several. */
   expectPhases?: (count: number) => void;

@@ -253,7 +253,7 @@ class Merge {
       compacts && isAtEnd && revision > baseRevision,
       this.#pacer,
     );
-    const applied = `applied ${plural(revision - baseRevision, 'revision')} from deltas to ${file.name}`;
+    const applied = `applied ${isAtEnd ? `${plural(revision - baseRevision, 'revision')} from ` : ''}deltas to ${file.name}`;
     const schema = schemaOfView(rows, file.path, () => {});
     const inherited = originOf(schema, baseRevision);
     const origin = {
@@ -298,6 +298,7 @@ class Merge {
     const deltas = [...new Set([...used, ...this.#files.deltas])];
     const applied: Array<{ delta: GardenerFile; revisionBefore: number }> = [];
     const conflicting: GardenerFile[] = [];
+    let readBytes = 0;
     // A delta that contradicts the result is of another history, and so are those beyond it in time.
     const isOfOtherHistory = ({ timeMs }: GardenerFile): boolean =>
       conflicting.some((one) =>
@@ -310,7 +311,7 @@ class Merge {
       const isRelevant = !this.#isAtLimit(history) || delta.firstRevision <= history.revision;
       const isNeeded = index < used.length && isRelevant && !isBehindGap && !isOfOtherHistory(delta);
       if (!isNeeded && !checksAllDeltas) continue;
-      progress?.(index, deltas.length);
+      progress?.((readBytes += delta.sizeBytes ?? 0), 0);
       const report = (finding: Finding): void => void problems.push({ finding, delta });
       applied.push({ delta, revisionBefore: history.revision });
       try {
