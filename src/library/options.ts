@@ -4,7 +4,14 @@ import { parseDuration } from '../bytes/text/duration.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { userOf } from '../client/user.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
-import { CorruptError, type Finding, type FindingSink, UsageError } from '../errors.ts';
+import {
+  affectedBy,
+  CorruptError,
+  type Finding,
+  type FindingSink,
+  ToolError,
+  UsageError,
+} from '../errors.ts';
 import { type Context, plainContext } from '../input/context.ts';
 import { readIdentities } from '../input/identities.ts';
 import { parseUntil } from '../state/until-text.ts';
@@ -45,7 +52,7 @@ export interface PointOptions {
 
 /** The treatment of damage by functions that return only the readable data. */
 export interface DamageOptions {
-  /** Receives each finding. Without it, the call throws `CorruptError` at its end if it has met damage. */
+  /** Receives each finding. Without it, the call throws at its end: `CorruptError` for damage, `ToolError` for a skipped object. */
   onFinding?: ((finding: Finding) => void) | undefined;
 }
 
@@ -133,7 +140,10 @@ export async function watchingDamage<T>(
   const result = await read(
     onFinding ?? ((finding) => void (finding.severity === 'note' || (first ??= finding))),
   );
-  if (first) throw new CorruptError(first.code, first.message, { where: first.where });
+  if (first)
+    throw new (affectedBy(first) === 'call' ? ToolError : CorruptError)(first.code, first.message, {
+      where: first.where,
+    });
   return result;
 }
 
