@@ -13,6 +13,8 @@ import { eachRecord } from '../store/mvcc/records.ts';
 export interface Deletion {
   /** Revision at which the deletion began. */
   revision: number;
+  /** Revision at which the key was removed. Absent while a finalizer delays that. */
+  endRevision?: number;
   /** Time of the delete request in RFC 3339 format. Undefined if compaction removed the record that held the time. */
   requestedAt: string | undefined;
 }
@@ -37,6 +39,7 @@ export async function findDeletion(
       : deletionTimeOf(decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object);
     if (isGone || requestedAt !== undefined) found ??= { revision: record.main, requestedAt };
     else found = undefined;
+    if (isGone) found!.endRevision = record.main;
   });
   return found ?? last;
 }

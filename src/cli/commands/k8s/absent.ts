@@ -1,25 +1,42 @@
 /** Messages that tell the user about deleted objects and unknown fields, because the output contains neither. */
-import type { Deletions } from '../../../ops/inspect/k8s/objects.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import type { Deletions, ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
 import { flagText } from '../../flags.ts';
-import { wrapped } from '../../print/text.ts';
+import { stepLines, wrapped } from '../../print/text.ts';
 
 interface Nothing {
   revision: number;
   deletions: Deletions | undefined;
 }
 
-/** Returns the message for an empty result, including any matching objects that were deleted. */
-export function describeNothing({ revision, deletions }: Nothing): string {
+/** Returns the message for an empty result, including any objects of that kind and namespace that were deleted. */
+export function describeNothing(
+  { revision, deletions }: Nothing,
+  path: string,
+  { kind, namespace: name, selector }: ObjectsOptions,
+): string {
   const none = `There are no such objects at revision ${revision}.`;
   if (!deletions) return `${none}\n`;
-  const { count, revision: last, namespace, lastRevision } = deletions;
+  const { count, revision: last, namespace, lastRevision, hasAll } = deletions;
   const when = namespace?.requestedAt === undefined ? '' : ` at ${namespace.requestedAt}`;
+  // A tombstone has no labels.
+  const labels = selector === undefined ? '' : ', perhaps with other labels';
   const what = namespace
     ? `The namespace was deleted${when}, from revision ${namespace.revision} on`
-    : `${count} of them were deleted, the last at revision ${last}`;
+    : `${count} ${count === 1 ? 'was' : 'were'} deleted${labels}, the last at revision ${last}`;
   const hint =
-    lastRevision === undefined ? '' : `: ${flagText('rev')} ${lastRevision} shows the deleted objects`;
-  return wrapped('', `${none} ${what}${hint}.`);
+    lastRevision === undefined ? '' : `: ${flagText('rev')} ${lastRevision} shows the state before that`;
+  if (hasAll) return wrapped('', `${none} ${what}${hint}.`);
+  const earlier = hint && ' Some objects were deleted earlier.';
+  const words = [
+    pathArgument(path),
+    ...(kind === undefined ? [] : [argument(kind)]),
+    ...(name === undefined ? [] : ['-n', argument(name)]),
+  ];
+  return stepLines(
+    `${none} ${what}${hint}.${earlier} To list the deletions`,
+    `etcdkit k8s deleted ${words.join(' ')}`,
+  );
 }
 
 /** Returns the message about unknown fields, or an empty string. */

@@ -82,7 +82,8 @@ export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: 
   const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
   const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. To rebuild ${goal}, add ${inputs}`;
   const [recover, extract] = earlier.commands;
-  return `${stepLines(text, recover)}  ${escapeControls(extract)}\n`;
+  const rest = stepLines('To list what was deleted before that', 'etcdkit k8s deleted earlier.db');
+  return `${stepLines(text, recover)}  ${escapeControls(extract)}\n${earlier.isNeeded ? rest : ''}`;
 }
 
 function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean): string {
@@ -101,11 +102,12 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
         restorable.some((one) => one.isWholeNamespace && one.namespace === namespace),
     ),
   ];
-  const lines = shown.map(({ namespace, isWholeNamespace, objects, isCompacted, command }) => {
+  const lines = shown.map(({ namespace, isWholeNamespace, objects, revision, isCompacted, command }) => {
+    const lacksSome = others.some((one) => one.namespace === namespace && one.revision < revision);
     const place = namespace === undefined ? 'outside of namespaces' : `in ${namespace}`;
     const isRepeated = shown.filter((one) => one.isWholeNamespace && one.namespace === namespace).length > 1;
     const what = isWholeNamespace
-      ? `the namespace ${namespace}${isRepeated ? ` as of ${timeText(objects[0]!)}` : ''}${others.some((one) => one.namespace === namespace) ? ', without the objects that have their own command' : ''}`
+      ? `the namespace ${namespace}${isRepeated ? ` as of ${timeText(objects[0]!)}` : ''}${lacksSome ? ', without what was deleted before it' : ''}`
       : `what was deleted ${place} since ${timeText(objects[0]!)}`;
     const wait =
       isWholeNamespace && objects[0]!.endRevision === undefined
@@ -116,6 +118,10 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
       (wait ? stepLines(wait) : '')
     );
   });
+  const recreated = incidents.flatMap(({ earlierCommand }) => earlierCommand ?? []);
+  const comparisons = (isVerbose ? recreated : recreated.slice(-1)).map((command) =>
+    stepLines('Some objects exist again, perhaps with other content. To write their old state', command),
+  );
   const hiddenCount = restorable.length - shown.length;
   const needsKeys = shown.some(
     ({ objects, command }) =>
@@ -128,6 +134,7 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
         )
       : '',
     ...lines,
+    ...comparisons,
     hiddenCount > 0
       ? stepLines(`${flagText('verbose')} prints the commands for ${plural(hiddenCount, 'earlier incident')}`)
       : '',

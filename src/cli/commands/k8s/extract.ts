@@ -73,7 +73,7 @@ async function run(call: ExtractCall): Promise<ExitStatus> {
   const report = await extractObjects(path, options, await call.context());
   const { fileCount, leftOut, unreadable } = report;
   const isEmpty = fileCount === 0 && leftOut.length === 0 && unreadable.length === 0;
-  if (isEmpty) writeError(describeNothing(report));
+  if (isEmpty) writeError(describeNothing(report, path, options));
   writeError(describeUnknownFields(report.unknownFields));
   const isIncomplete = damage.finish(path) !== 'good' || unreadable.length > 0;
   if (call.flags['write-out'] !== 'simple') print(describeExtract(report, isIncomplete));

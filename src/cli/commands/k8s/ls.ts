@@ -47,7 +47,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { listObjects } = await import('../../../ops/inspect/k8s/ls.ts');
   const seen = await listObjects(path, options, await call.context(), (row) => list.add(describeRow(row)));
   list.end();
-  if (seen.count === 0) writeError(describeNothing(seen));
+  if (seen.count === 0) writeError(describeNothing(seen, path, options));
   return damage.finish(path);
 }
 

@@ -64,6 +64,8 @@ export interface Incident {
   isCompacted: boolean;
   /** The command that writes the manifests. Undefined if all are compacted, generated, or exist again. */
   command: string | undefined;
+  /** Set if objects exist again, perhaps with other content. It writes the state before the incident for a comparison. */
+  earlierCommand?: string;
 }
 
 export interface DeletedReport {
@@ -112,7 +114,15 @@ export function findIncidents(
       const isCompacted = needed.some((one) => one.revision <= compactRevision);
       const incident = { ...group, revision: Math.max(first.revision - 1, compactRevision), isCompacted };
       const isReadable = needed.some((one) => (one.endRevision ?? Infinity) > compactRevision);
-      return { ...incident, command: isReadable ? extractCommand(incident, input, options) : undefined };
+      const recreated = group.objects.filter(
+        (one) => one.existsAgain && !one.isGenerated && one.revision > compactRevision,
+      );
+      const before = recreated[0] && { ...group, objects: recreated, revision: recreated[0].revision - 1 };
+      return {
+        ...incident,
+        command: isReadable ? extractCommand(incident, input, options) : undefined,
+        ...(before && { earlierCommand: extractCommand(before, input, options, { isComparison: true }) }),
+      };
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
     const recent = incidents.filter(isRecent);
@@ -292,9 +302,10 @@ function groupIncidents(found: readonly DeletedObject[]): Group[] {
 
 /** Only the command for a namespace that is gone, or going, takes all of it. Any other leaves the live objects alone. */
 function extractCommand(
-  { namespace, isWholeNamespace, objects, revision }: Omit<Incident, 'command'>,
+  { namespace, isWholeNamespace, objects, revision }: Group & Pick<Incident, 'revision'>,
   input: string,
   { registryPrefix, encryptionConfig, walDir }: DeletedOptions,
+  { isComparison = false } = {},
 ): string {
   const kinds = new Set(objects.filter(({ isGenerated }) => !isGenerated).map(({ resource }) => resource));
   const flags = {
@@ -307,9 +318,10 @@ function extractCommand(
     isWholeNamespace ? [] : argument([...kinds].join(',')),
     namespace === undefined ? [] : `-n ${argument(namespace)}`,
     `--rev ${revision}`,
-    isWholeNamespace && !objects[0]!.existsAgain ? [] : '--deleted',
+    isComparison || (isWholeNamespace && !objects[0]!.existsAgain) ? [] : '--deleted',
     flagsOf(flags),
-    `--apply-ready -o ${pathArgument(`${namespace ?? 'cluster'}-${revision}`)}`,
+    isComparison ? [] : '--apply-ready',
+    `-o ${pathArgument(`${namespace ?? 'cluster'}-${revision}${isComparison ? '-old' : ''}`)}`,
   ]
     .flat()
     .join(' ');

@@ -1,5 +1,5 @@
 /** `k8s get`: reads one object in the form in which the API server would serve it. */
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { ToolError } from '../../../errors.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
@@ -69,7 +69,11 @@ function notFound(
   const where = namespace === undefined ? '' : ` in namespace ${namespace}`;
   const message = `there is no ${kind} ${name}${where} at revision ${revision}`;
   if (!deletions) return new ToolError('kube.not-found', message);
-  const { lastRevision } = deletions;
+  const { lastRevision, count } = deletions;
+  if (count > 1)
+    return new ToolError('kube.not-found', `${message}: ${count} with that name were deleted`, {
+      hint: `etcdkit k8s deleted ${pathArgument(path)} ${argument(kind)} --verbose`,
+    });
   const hint =
     lastRevision === undefined
       ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(path)} --until ${deletions.revision - 1} -o earlier.db`

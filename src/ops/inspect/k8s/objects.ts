@@ -57,10 +57,12 @@ export interface Deletions {
   count: number;
   /** Revision of the last deletion. */
   revision: number;
-  /** Deletion of the namespace, if the whole namespace was deleted. */
+  /** Deletion of the namespace, if the last of the objects was deleted with it. */
   namespace: Deletion | undefined;
-  /** Last revision at which the objects existed, or undefined if it was compacted. */
+  /** Last revision before the deletion of the namespace, or of the only object. Undefined if it was compacted. */
   lastRevision: number | undefined;
+  /** Whether all of the objects existed at that revision. */
+  hasAll: boolean;
 }
 
 /**
@@ -115,7 +117,7 @@ export class KubeObjects {
   #hasUnreadableDefinition = false;
   /** With `isOnlyDeleted`, the selected objects that were deleted, but exist again. {@link chosen} fills it. */
   readonly recreated: StoredObject[] = [];
-  readonly #deletions = { count: 0, revision: 0 };
+  readonly #deletions = { count: 0, firstRevision: Infinity, revision: 0, key: '' };
 
   constructor(state: State, directory: KeyDirectory, pacer: Pacer, options: Selection) {
     this.state = state;
@@ -140,7 +142,7 @@ export class KubeObjects {
     for await (const object of this.#options.deleted ? this.#deleted() : this.#all()) {
       isAnyMeant ||= this.#isMeant(object.place);
       if (!this.isChosen(object.place)) continue;
-      if (object.entry.isDeleted) this.#noteDeletion(object.entry.modRevision);
+      if (object.entry.isDeleted) this.#noteDeletion(object.entry);
       else if (!this.#passesSelector(object)) continue;
       else if (this.#options.deleted?.get(object.entry.key)?.existsAgain) this.recreated.push(object);
       else yield object;
@@ -193,14 +195,18 @@ export class KubeObjects {
    * the end.
    */
   async deletions(): Promise<Deletions | undefined> {
-    const { count, revision } = this.#deletions;
+    const { count, firstRevision, revision, key } = this.#deletions;
     if (count === 0) return undefined;
     const { namespace: name, registryPrefix } = this.#options;
-    const key = `${registryRoot(registryPrefix)}namespaces/${name}`;
-    const namespace = name === undefined ? undefined : await findDeletion(this.state.rows, key, this.#pacer);
-    const first = namespace?.revision ?? revision;
-    const lastRevision = first > this.state.compactRevision ? first - 1 : undefined;
-    return { count, revision, namespace, lastRevision };
+    const find = (one: string): Promise<Deletion | undefined> =>
+      findDeletion(this.state.rows, one, this.#pacer);
+    const whole =
+      name === undefined ? undefined : await find(`${registryRoot(registryPrefix)}namespaces/${name}`);
+    const isWithin = whole && whole.revision <= revision && revision <= (whole.endRevision ?? Infinity);
+    const namespace = isWithin ? whole : undefined;
+    const first = (namespace ?? (count === 1 ? await find(key) : undefined))?.revision ?? 0;
+    const lastRevision = first > Math.max(this.state.compactRevision, 0) ? first - 1 : undefined;
+    return { count, revision, namespace, lastRevision, hasAll: (lastRevision ?? Infinity) < firstRevision };
   }
 
   get registryPrefix(): string {
@@ -240,9 +246,12 @@ export class KubeObjects {
     return place.namespace === namespace && place.name === name && this.#isMeant(place);
   }
 
-  #noteDeletion(revision: number): void {
-    this.#deletions.count++;
-    this.#deletions.revision = Math.max(this.#deletions.revision, revision);
+  #noteDeletion({ key, modRevision }: KeyEntry): void {
+    const deletions = this.#deletions;
+    deletions.count++;
+    deletions.key = key;
+    deletions.firstRevision = Math.min(deletions.firstRevision, modRevision);
+    deletions.revision = Math.max(deletions.revision, modRevision);
   }
 
   #noRegistry(): ToolError {

@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../../src/input/context.ts';
 import { findIncidents, type Incident } from '../../../../src/ops/inspect/k8s/deleted.ts';
 import { extractObjects } from '../../../../src/ops/inspect/k8s/extract.ts';
+import { listObjects } from '../../../../src/ops/inspect/k8s/ls.ts';
 import {
   buildDatabase,
   compactedAt,
@@ -57,6 +58,24 @@ test('prints a command that writes neither a surviving object nor one that exist
   const cwd = scratch(t);
   runPrinted(incidents[0]!.command!, cwd);
   assert.match(readdirSync(join(cwd, 'shop-4')).join(), /^[^,]*gone[^,]*$/);
+  runPrinted(incidents[0]!.earlierCommand!, cwd);
+  assert.match(readdirSync(join(cwd, 'shop-5-old')).join(), /again/);
+});
+
+test('names a revision for an empty listing only if it has deleted objects', async (t) => {
+  const lastRevisionOf = async (records: Pair[]): Promise<number | undefined> => {
+    const path = join(scratch(t), 'backup.db');
+    writeFileSync(path, sealed(buildDatabase({ records })));
+    const options = { kind: 'configmaps', namespace: 'shop', report: () => assert.fail() };
+    return (await listObjects(path, options, plainContext(), () => true)).deletions?.lastRevision;
+  };
+  const created = [mapAt(2, 'a', 0), mapAt(3, 'b', 0)];
+  const namespaceGone = (main: number): Pair => deletion(main, '/registry/namespaces/shop');
+  const terminating = objectAt(4, 'namespaces/shop', 'Namespace', { deletionTimestamp: timeAt(5) });
+  const gone = [mapDeletedAt(5, 'a'), mapDeletedAt(6, 'b')];
+  assert.equal(await lastRevisionOf([...created, terminating, ...gone, namespaceGone(7)]), 3);
+  assert.equal(await lastRevisionOf([...created, ...gone, namespaceGone(7)]), undefined);
+  assert.equal(await lastRevisionOf([namespaceGone(2), mapAt(3, 'a', 0), mapDeletedAt(5, 'a')]), 4);
 });
 
 test('separates deletions that are minutes apart, and keeps one that may be after --since', async (t) => {
