@@ -22,6 +22,15 @@ describe('readCommandLine', () => {
     assert.equal(await read('snapshot'), '- [] []');
   });
 
+  test('joins a time that lacks its quotes', async () => {
+    assert.equal(await read('kv', 'ls', 'x', '--until', '1h', 'ago'), 'kv ls [--until=1h ago] [x]');
+    assert.equal(
+      await read('kv', 'ls', '--until=2026-03-02', '09:00', 'x'),
+      'kv ls [--until=2026-03-02 09:00] [x]',
+    );
+    assert.equal(await read('kv', 'ls', 'x', '--until', '12', 'ago'), 'kv ls [--until=12] [x ago]');
+  });
+
   test('lets the verb choose between snap and snapshot', async () => {
     assert.equal(await read('snap', 'dump', 'x'), 'snap dump [] [x]');
     assert.equal(await read('snap', 'd', 'x'), 'snap dump [] [x]');
