@@ -78,9 +78,11 @@ test('is undecided about sound files of another machine, and prints the last err
   assert.ok(report.notChecked.some(({ id }) => id === 'port-in-use'));
 });
 
-test('names a missing revocation list', async (t) => {
-  const { causes } = await examine(t, pod('--peer-crl-file=/etc/kubernetes/pki/etcd/none.crl'));
-  assert.equal(causes[0]!.id, 'tls-file');
+test('names a missing revocation list only for a listener with TLS', async (t) => {
+  const list = '--peer-crl-file=/etc/kubernetes/pki/etcd/none.crl';
+  assert.deepEqual((await examine(t, pod(list))).causes, []);
+  const { causes } = await examine(t, pod(list, '--listen-peer-urls=https://127.0.0.1:2380'));
+  assert.match(causes[0]!.proof.join(), /none.crl does not exist/);
 });
 
 test('does not start a member that would found a new cluster', async (t) => {
