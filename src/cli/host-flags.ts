@@ -25,7 +25,7 @@ export type HostConnection = ReturnType<typeof hostConnectionOf>;
 
 /**
  * Returns the endpoint and the TLS files of the host's etcd. With `isAnnounced`, it names them on stderr. Throws
- * `host.none`, `host.several` and `io.` errors.
+ * `host.` and `io.` errors.
  */
 export async function readHostConnection(
   call: HostCall,

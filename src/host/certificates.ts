@@ -161,7 +161,7 @@ export function dialUrlOf(listenUrl: string): string {
 
 /**
  * Returns the endpoint and the TLS files for a client on the host. It verifies the server, unless etcd has made its own
- * certificate. Throws `host.none` if the manifest is unusable.
+ * certificate. Throws `host.unresolved` if the settings are unreadable.
  */
 export function hostConnectionOf(
   host: Host,
@@ -175,7 +175,7 @@ export function hostConnectionOf(
     settings.fileFault;
   if (obstacle)
     throw new ToolError(
-      'host.none',
+      'host.unresolved',
       `cannot read the endpoint from ${settings.file ?? source}: ${obstacle}`,
       {
         hint: 'pass --endpoints with the TLS files, or run: etcdkit doctor',

@@ -63,7 +63,7 @@ export function listServices(root: Root): Host[] {
   return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
 }
 
-/** Returns the etcd of the host. Throws `host.none`, `host.several` and `io.` errors. */
+/** Returns the etcd of the host. Throws `host.` and `io.` errors. */
 export function findHost({ root: path, installation }: HostOptions = {}): Host {
   const root = new Root(path);
   const isSelected = (host: Host): boolean =>
@@ -75,7 +75,16 @@ export function findHost({ root: path, installation }: HostOptions = {}): Host {
     installation === undefined ? OTHERS.find(([marker]) => isThere(root.resolve(marker))) : undefined;
   if (services.length === 0 && other)
     throw new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
-  const hosts = services.length > 0 ? services : readProcesses(root).filter(isSelected);
+  const vague = services.find(({ unresolved }) => unresolved !== undefined);
+  const hosts = services.length > 0 && !vague ? services : readProcesses(root).filter(isSelected);
+  if (vague && hosts.length === 0)
+    throw new ToolError(
+      'host.unresolved',
+      `${vague.source} takes ${vague.unresolved} from the kubelet, and no etcd runs that shows its value`,
+      {
+        hint: 'replace valueFrom with the value, or check the data alone: etcdkit verify DIR',
+      },
+    );
   if (hosts.length === 1) return hosts[0]!;
   if (hosts.length === 0 && installation !== undefined)
     throw new ToolError(

@@ -62,6 +62,8 @@ export interface Host {
   /** The log of a static pod, or that of a unit. */
   log: { podDirectory: string } | { unit: string } | undefined;
   manifestFault?: ManifestFault | undefined;
+  /** A variable that the settings depend on, and whose value only the kubelet knows. */
+  unresolved?: string | undefined;
 }
 
 /** The file system as etcd sees it. */

@@ -70,7 +70,9 @@ function hostUsing(path: string, root: Root): Host | undefined {
       ['', '/member', '/member/snap', '/member/snap/db'].some((part) =>
         isSameFile(dataDirOf(host) + part, path),
       );
-    return listServices(root).find(uses) ?? readProcesses(root).find(uses);
+    return (
+      listServices(root).find((host) => !host.unresolved && uses(host)) ?? readProcesses(root).find(uses)
+    );
   } catch (error) {
     if (error instanceof ToolError) return undefined;
     throw error;

@@ -144,7 +144,7 @@ export interface DoctorOptions {
   timeout?: Duration | undefined;
 }
 
-/** Explains why the etcd of this host is down. Throws `host.none`, `host.several` and `io.` errors. */
+/** Explains why the etcd of this host is down. Throws `host.none`, `host.several`, `host.unresolved` and `io.` errors. */
 export async function diagnoseHost(
   options: DoctorOptions = {},
   context: CallContext = {},

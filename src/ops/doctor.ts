@@ -58,7 +58,7 @@ export interface DoctorReport extends Diagnosis {
   undecided?: { facts: string[]; lastError: string | undefined; steps: RemedyStep[] };
 }
 
-/** Diagnoses the host. Throws `host.none`, `host.several`, and `io.` errors for settings that it may not read. */
+/** Diagnoses the host. Throws `host.` errors, and `io.` errors for settings that it may not read. */
 export async function diagnoseHost(options: DoctorOptions, context: Context): Promise<DoctorReport> {
   const found = findHost(options);
   const host = options.client ? { ...found, clients: [...found.clients, options.client] } : found;
@@ -70,7 +70,9 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   if (context.signal) setMaxListeners(0, context.signal);
   const facts = await gatherFacts(host, gathering);
   const hasData = facts.data.wal !== 'absent' || (facts.data.schema?.consistentIndex ?? 0) > 0;
-  if (!facts.isRunning && hasData && !explainsExit(diagnose(facts)))
+  // Without the revision of the database, only the WAL shows how far this member has come.
+  const isUnread = facts.data.revision === undefined && facts.data.wal === 'used';
+  if (!facts.isRunning && hasData && (isUnread || !explainsExit(diagnose(facts))))
     facts.verify = await verifyFiles(facts, context);
   // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
   const early = diagnose(facts);
@@ -83,7 +85,19 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   }
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
-  return reportOf(facts, diagnose(facts));
+  return withoutKeys(reportOf(facts, diagnose(facts)));
+}
+
+/** A template can put a key in the place of its path, as PEM or as base64 of that. Any text may quote such a path. */
+function withoutKeys<T>(value: T): T {
+  if (typeof value === 'string')
+    return value.replace(
+      /(?:-----BEGIN|LS0tLS1CRUdJT).*/s,
+      '*** (a key or a certificate in the place of its path)',
+    ) as T;
+  if (Array.isArray(value)) return value.map(withoutKeys) as T;
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withoutKeys(one)])) as T;
 }
 
 /** Compares the members at a revision that all have reached. A difference counts only if it shows twice. */

@@ -5,7 +5,7 @@ import { hostConnectionOf } from '../../src/host/certificates.ts';
 import { findHost } from '../../src/host/find.ts';
 import { dataDirOf, type Host } from '../../src/host/host.ts';
 import { settingText } from '../../src/host/settings/launch.ts';
-import { launchErrorsOf } from '../../src/host/settings/version-check.ts';
+import { judgeSettings, launchErrorsOf } from '../../src/host/settings/version-check.ts';
 import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
 
 const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
@@ -149,5 +149,11 @@ test('rejects a value of the wrong type only for the versions that know its key'
 
 test('does not take the default endpoint for that of an unreadable configuration', (t) => {
   for (const yaml of ['a: [', 'listen-client-urls: 1'])
-    assert.throws(() => hostConnectionOf(withConfigFile(t, yaml)), { code: 'host.none' });
+    assert.throws(() => hostConnectionOf(withConfigFile(t, yaml)), { code: 'host.unresolved' });
+});
+
+test('rejects a value of the v2 API from etcd 3.6 on', (t) => {
+  const { settings } = hostIn(t, { [MANIFEST]: podManifest({ args: ['--v2-deprecation=not-yet'] }) });
+  const counts = (['3.5', '3.6'] as const).map((to) => judgeSettings(settings, to, '').findings.length);
+  assert.deepEqual(counts, [0, 1]);
 });

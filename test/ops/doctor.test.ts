@@ -85,6 +85,21 @@ test('names a missing revocation list only for a listener with TLS', async (t) =
   assert.match(causes[0]!.proof.join(), /none.crl does not exist/);
 });
 
+test('does not print a key that stands in the place of its path', async (t) => {
+  const key = `--peer-key-file=/etc/kubernetes/pki/etcd/-----BEGIN PRIVATE KEY-----${SECRET}`;
+  const report = await examine(t, pod('--peer-cert-file=/etc/kubernetes/pki/etcd/-----BEGIN', key));
+  assert.match(JSON.stringify(report), /in the place of its path/);
+  assert.doesNotMatch(JSON.stringify(report), new RegExp(SECRET));
+});
+
+test('judges no settings that depend on a value of the kubelet', async (t) => {
+  const manifest = pod('--name=$(NODE)')[MANIFEST]!.replace(
+    /^( +)image:/m,
+    '$1env: [{ name: NODE, valueFrom: {} }]\n$&',
+  );
+  await assert.rejects(examine(t, { [MANIFEST]: manifest }), { code: 'host.unresolved' });
+});
+
 test('does not start a member that would found a new cluster', async (t) => {
   const report = await examine(t, {
     'etc/kubernetes/etcd.yaml': pod()[MANIFEST]!,

@@ -9,7 +9,7 @@ import { fullOnly } from '../support/tier.ts';
 import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
 import { HOST_FAULTS } from './host-faults.ts';
-import { type Layout, type Node, PKI, Site } from './host-site.ts';
+import { type Layout, Node, PKI, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
 import { succeeded } from './tools.ts';
 
@@ -389,3 +389,37 @@ test('does not run a script in the place of etcd', { skip: fullOnly || skip }, a
   await assertNoAlarm(a);
   assert.ok(!readdirSync(a.root).includes('ran'));
 });
+
+test(
+  'does not remove the member whose settings a new host has copied',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a] = site.nodes;
+    const copy = new Node(site, 'copy', await freePorts(3));
+    cpSync(a.path('/etc'), copy.path('/etc'), { recursive: true });
+    const urls = { 'listen-peer-urls': copy.peerUrl, 'listen-client-urls': copy.clientUrl };
+    copy.configure({ ...a.flags, ...urls, 'initial-cluster': site.initialCluster });
+    const report = await examine(copy);
+    assert.deepEqual(report.causes, ['duplicate-member'], report.text);
+    assert.doesNotMatch(report.text, /member remove/);
+  },
+);
+
+test(
+  'keeps a member without a database whose WAL is ahead of a forced cluster',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const [a, b, c] = (await Site.start(t, 'systemd', '3.6')).nodes;
+    await c.stop('SIGTERM');
+    await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
+    await Promise.all([a.stop(), b.stop()]);
+    c.configure({ 'force-new-cluster': 'true' });
+    c.start();
+    await c.untilServing();
+    rmSync(join(a.dataDir, 'member/snap/db'));
+    const { text } = await examine(a);
+    assert.match(text, /may have writes that the cluster lacks/);
+    assert.doesNotMatch(text, /member add/);
+  },
+);

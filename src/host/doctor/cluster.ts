@@ -1,8 +1,9 @@
 /** Derives from the answers of the peers which clusters exist, and what they know about this member. */
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import { settingText } from '../settings/launch.ts';
+import { settingList, settingText } from '../settings/launch.ts';
 import type { HostFacts, Peer } from './facts.ts';
+import type { PeerAnswer } from './probes.ts';
 
 /** A cluster, as its members other than this one describe it. */
 export interface ClusterView {
@@ -121,6 +122,38 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
     : undefined;
 }
 
+/** Returns the URL at which another process answers as this member, as after a copy of its settings or its disk. */
+export function urlOfNamesake(facts: HostFacts, { id, own }: ClusterView): string | undefined {
+  const { machine, isRunning, registered, host } = facts;
+  const mayBeThis = isRunning ? (facts.own.peer?.clusterId ?? id) === id : machine?.portHolders.length !== 0;
+  const listened = settingList(host.settings, 'listen-peer-urls');
+  const isOther = ({ url, clusterId }: PeerAnswer): boolean =>
+    clusterId === id && own?.peerUrls.includes(url) === true && !listened.includes(url);
+  return mayBeThis ? undefined : registered.find(isOther)?.url;
+}
+
+/** Returns the evidence that --force-new-cluster has removed this member. The cluster may then lack its last writes. */
+function evidenceOfForce(
+  { hashes, data, storedUrls }: HostFacts,
+  { id, members }: ClusterView,
+): string | undefined {
+  if (id !== data.clusterId || data.memberId === undefined || members.some((one) => one.id === data.memberId))
+    return undefined;
+  const own = hashes?.get(data.memberId);
+  const comparable = [...(hashes?.values() ?? [])].filter(
+    (one) => one !== own && one.compactRevision === own?.compactRevision,
+  );
+  if (comparable.some(({ hash }) => hash !== own!.hash))
+    return 'its keys differ from those of the others, as after --force-new-cluster there';
+  const gone = data.schema?.members.length
+    ? data.schema.members.filter((old) => members.every((one) => one.id !== old.id)).map(nameOfMember)
+    : storedUrls.filter((url) => members.every(({ peerUrls }) => !peerUrls.includes(url)));
+  const isProvenPrefix = comparable.length > 0 && own!.hashRevision >= (data.revision ?? Infinity);
+  return gone.length > 1 && !isProvenPrefix
+    ? `${gone.join(' and ')} were all removed, as by --force-new-cluster`
+    : undefined;
+}
+
 /** Returns the evidence that this member may have writes which the cluster lacks, if there is any. */
 export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
   const { data, own } = facts;
@@ -128,6 +161,13 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
   const revisions = cluster.peers.flatMap(({ metrics }) => metrics?.revision ?? []);
   if (revisions.length > 0 && revision > Math.max(...revisions))
     return `it is at revision ${revision}, and the others only at ${Math.max(...revisions)}`;
+  // The WAL still shows the writes if the database is unreadable.
+  const committed = cluster.id === data.clusterId ? (facts.verify?.facts.logCommit ?? 0) : 0;
+  const reached = Math.max(...cluster.peers.flatMap(({ metrics }) => metrics?.commitIndex || []));
+  if (reached > 0 && committed > reached)
+    return `its WAL has committed entry ${committed}, and the others only ${reached}`;
+  const forced = evidenceOfForce(facts, cluster);
+  if (forced !== undefined) return forced;
   if (facts.isConfirmedByWal) return 'their hashes differ, although its own WAL confirms each of its keys';
   // The same settings give a cluster that is created again the same ids.
   const isForgotten =

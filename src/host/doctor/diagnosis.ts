@@ -22,7 +22,13 @@ const REPLACED: readonly string[] = [...IDENTITY, ...DAMAGE, 'entries-lost', 'di
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
-const SETUP = ['binary-too-old', 'bad-setting', 'data-off-volume', 'data-detached'] as const;
+const SETUP = [
+  'binary-too-old',
+  'bad-setting',
+  'data-off-volume',
+  'data-detached',
+  'duplicate-member',
+] as const;
 
 /** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
 const CHECKS = [
@@ -50,6 +56,7 @@ const CHECKS = [
     'address-changed',
     'certificate-expired',
   ],
+  ['duplicate-member', 'cause', membership.checkDuplicate],
   ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
   ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
   ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
@@ -60,7 +67,7 @@ const CHECKS = [
   ['wal-damaged', 'cause', data.checkWalDamage, 'data-detached', 'database-damaged', 'other-cluster'],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
   ['data-incompatible', 'start', data.checkStartObstacle, ...DAMAGE],
-  ['diverged', 'cause', data.checkDivergence, ...IDENTITY, ...DAMAGE, 'entries-lost'],
+  ['diverged', 'cause', data.checkDivergence, 'duplicate-member', ...IDENTITY, ...DAMAGE, 'entries-lost'],
   [
     'manifest-moved',
     'start',
@@ -72,7 +79,7 @@ const CHECKS = [
     'entries-lost',
     'diverged',
   ],
-  ['peer-url-changed', 'cause', membership.checkPeerUrl, ...IDENTITY],
+  ['peer-url-changed', 'cause', membership.checkPeerUrl, 'duplicate-member', ...IDENTITY],
   ['no-quorum', 'cause', membership.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
   ['client-url', 'cause', membership.checkClientUrls, 'permissions', ...CERTIFICATES, ...IDENTITY],
   ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
@@ -170,6 +177,7 @@ export function explainsExit({ causes }: Diagnosis): boolean {
     'manifest-invalid',
     'wal-damaged',
     'tls-file',
+    'duplicate-member',
     'copied-data',
     'other-cluster',
     'nested-restore',

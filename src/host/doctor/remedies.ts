@@ -18,6 +18,7 @@ import {
   obstacleToReplacing,
   ownNameOf,
   quorumOf,
+  urlOfNamesake,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 
@@ -102,7 +103,10 @@ export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
 
 /** Returns the steps that make etcd try again. A service that has failed too often, and the kubelet, wait otherwise. */
 export function restartSteps(facts: HostFacts): RemedyStep[] {
-  const { service } = facts.host;
+  const { service, kind } = facts.host;
+  // The kubelet would start it by itself.
+  if (kind === 'kubeadm' && !facts.isStartDeferred && wouldFoundCluster(facts))
+    return [...stopSteps(facts), ...startSteps(facts)];
   if (!service || facts.isStartDeferred || wouldFoundCluster(facts)) return startSteps(facts);
   return [step('Start etcd again', ...service.stop, ...service.start)];
 }
@@ -183,18 +187,28 @@ export function strandedWalSteps({ strandedWalDir, host }: HostFacts): RemedySte
 }
 
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */
-export function replaceSteps(
-  facts: HostFacts,
-  cluster: ClusterView | undefined,
-  laterWrites?: string,
-): RemedyStep[] {
-  const later = laterWrites ?? (cluster && evidenceOfLaterWrites(facts, cluster));
+export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] {
+  const namesake = cluster && urlOfNamesake(facts, cluster);
+  if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
+  const later = cluster && evidenceOfLaterWrites(facts, cluster);
   if (later !== undefined) {
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(
         'Decide which data is right. To keep that of this member, follow docs/recovery/quorum-lost.md. To give it up, follow docs/recovery/corrupt-member.md.',
       ),
+    ];
+  }
+  const named = cluster?.members.find((one) => one !== cluster.own && one.name === ownNameOf(facts));
+  if (named) {
+    const remove = `${ctlCommand(facts, endpointsOfOthers(cluster!))} member remove ${formatId(named.id)}`;
+    const isSilent = cluster!.peers.every(({ member }) => member!.id !== named.id);
+    return [
+      step(
+        `The cluster has a member named ${named.name} at ${named.peerUrls.join(', ')}. Give this one its own name in ${settingsPlace(facts.host)}.`,
+      ),
+      ...(isSilent ? [step(`Only if that was the old URL of this host, run instead: ${remove}`)] : []),
+      step('Show the remaining steps', doctorCommand(facts)),
     ];
   }
   const obstacle = isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
@@ -260,12 +274,6 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const isWaiting =
     own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
   const others = cluster.members.filter((one) => one !== own);
-  if (others.some((one) => one.name === name))
-    return [
-      step(
-        `The cluster has another member named ${name}. Give this one its own name in ${settingsPlace(facts.host)}.`,
-      ),
-    ];
   const listed = [
     ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
     ...urls.map((url) => `${name}=${url}`),

@@ -40,7 +40,7 @@ interface Container {
   command?: string[];
   args?: string[];
   workingDir?: string;
-  env?: Array<{ name: string; value?: string }>;
+  env?: Array<{ name: string; value?: string; valueFrom?: unknown }>;
   volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string; readOnly?: boolean }>;
   securityContext?: SecurityContext;
 }
@@ -55,7 +55,7 @@ interface Pod {
 }
 
 /** The container of one program in a manifest. */
-export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version'> {
+export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version' | 'unresolved'> {
   launch: Launch;
 }
 
@@ -103,7 +103,10 @@ function programOf({ spec }: Pod, container: Container, root: Root): PodProgram 
     runAsGroup = 0,
     supplementalGroups = [],
   } = { ...spec!.securityContext, ...container.securityContext };
+  const texts = [...command, ...args, ...Object.values(environment)].join(' ');
+  const isUsed = (name: string): boolean => name.startsWith('ETCD_') || texts.includes(`$(${name})`);
   return {
+    unresolved: env.find(({ name, valueFrom }) => valueFrom && isUsed(name))?.name,
     launch: { args: [...command.slice(1), ...args].map(expand), environment },
     view: { root, workingDirectory: container.workingDir ?? '/', mounts },
     account: { uid: runAsUser, gids: [runAsGroup, ...supplementalGroups] },
@@ -186,7 +189,13 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
   const read = readPodProgram(root.read(path) ?? '', 'etcd', root);
   const isInvalid = typeof read === 'string';
   const bareView: ProcessView = { root, workingDirectory: '/', mounts: [] };
-  const { launch = { args: [], environment: {} }, view = bareView, version, account } = isInvalid ? {} : read;
+  const {
+    launch = { args: [], environment: {} },
+    view = bareView,
+    version,
+    account,
+    unresolved,
+  } = isInvalid ? {} : read;
   const operator = {
     caFile: root.resolve(`${PKI}/ca.crt`),
     certFile: root.resolve(`${PKI}/healthcheck-client.crt`),
@@ -200,6 +209,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     view,
     version,
     account,
+    unresolved,
     clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
     service: undefined,
     log: { podDirectory: root.resolve('/var/log/pods') },

@@ -64,6 +64,9 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
   }
   for (const key of unknown) found('note', key, `${key} is not a known etcd setting: ${to} may ignore it`);
   for (const refusal of refusalsOf(settings, to)) found('fatal', refusal.name, refusal.message, refusal.hint);
+  for (const [name, text] of FLAG_RULES[to].hasDeprecations && !given.file ? V2_VALUES : [])
+    if (settings.get(name)?.text === text)
+      found('fatal', name, `etcd ${to} does not start with --${name}=${text}`, `remove --${name}`);
   const numberOf = (name: ServeFlag): number | undefined => {
     const text = isKnownTo(to, name) ? settings.get(name)?.text : undefined;
     return text === undefined ? undefined : Number(text);
@@ -156,6 +159,12 @@ interface Refusal {
   message: string;
   hint: string;
 }
+
+/** Values that left with the v2 API, although their flags remain. etcd ignores them in a configuration file. */
+const V2_VALUES: ReadonlyArray<readonly [ServeFlag, string]> = [
+  ['v2-deprecation', 'not-yet'],
+  ['discovery-fallback', 'proxy'],
+];
 
 function refusalsOf(settings: Settings, to: Version): Refusal[] {
   const refusals: Refusal[] = [];

@@ -15,6 +15,8 @@ import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 const SEGMENT_BYTES = 64_000_000;
 /** Room for a few segments. A defragmentation, and a database from the leader, each need a second copy on top. */
 const RESERVE_BYTES = 4 * SEGMENT_BYTES;
+/** Room for one large request in the database. */
+const GROWTH_BYTES = 1 << 20;
 const LINES_MAX = 4;
 const VERBS = { r: 'read', w: 'write', x: 'enter' };
 
@@ -159,7 +161,7 @@ export const checkDisk: HostCheck = (facts) => {
 export const checkFullDisk: HostCheck = (facts) => {
   if (facts.disks.length === 0) return notChecked('the data directory is hidden; run this as root');
   const full = facts.disks.find(({ freeBytes, spareBytes, holdsWal }) =>
-    holdsWal ? freeBytes + spareBytes < SEGMENT_BYTES : freeBytes < 1 << 20,
+    holdsWal ? freeBytes + spareBytes < SEGMENT_BYTES : freeBytes < GROWTH_BYTES,
   );
   if (!full) return undefined;
   const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
@@ -177,6 +179,8 @@ export const checkFullDisk: HostCheck = (facts) => {
       ...(facts.isRunning ? [] : restartSteps(facts)),
     ],
     avoid: NO_WAL_REMOVAL,
+    // etcd exits at the next write that enlarges its database.
+    isCurrent: facts.disks.some(({ freeBytes, holdsWal }) => !holdsWal && freeBytes < GROWTH_BYTES),
   };
 };
 

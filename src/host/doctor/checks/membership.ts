@@ -20,6 +20,7 @@ import {
   ownIdOf,
   ownNameOf,
   quorumOf,
+  urlOfNamesake,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { isUnspecified } from '../machine.ts';
@@ -112,20 +113,25 @@ export const checkCopiedData: HostCheck = (facts) => {
   };
 };
 
-/** Returns the evidence that --force-new-cluster has removed this member. The cluster may then lack its last writes. */
-function evidenceOfForce({ hashes, data }: HostFacts, cluster: ClusterView): string | undefined {
-  const own = hashes?.get(data.memberId!);
-  const comparable = [...(hashes?.values() ?? [])].filter(
-    (one) => one !== own && one.compactRevision === own?.compactRevision,
+export const checkDuplicate: HostCheck = (facts) => {
+  const [found] = clustersOf(facts).flatMap((cluster) => {
+    const url = urlOfNamesake(facts, cluster);
+    return url === undefined ? [] : { url, name: nameOfMember(cluster.own!) };
+  });
+  return (
+    found && {
+      summary: `this host has the identity of member ${found.name}, which runs elsewhere`,
+      proof: [`${found.url} answers as that member, and is not a process of these settings`],
+      steps: [
+        step(
+          `To make this host a further member, stop its etcd, and give it its own name and URLs in ${settingsPlace(facts.host)}. Move any data out of ${dataDirOf(facts.host)}.`,
+        ),
+        step('Show the remaining steps', doctorCommand(facts)),
+      ],
+      avoid: `Do not remove or update member ${found.name}: that would stop the one that works.`,
+    }
   );
-  if (comparable.some(({ hash }) => hash !== own!.hash))
-    return 'its keys differ from those of the others, as after --force-new-cluster there';
-  const gone = data.schema?.members.filter(({ id }) => cluster.members.every((one) => one.id !== id)) ?? [];
-  const isProvenPrefix = comparable.length > 0 && own!.hashRevision >= (data.revision ?? Infinity);
-  return gone.length > 1 && !isProvenPrefix
-    ? `${gone.map(nameOfMember).join(' and ')} were all removed, as by --force-new-cluster`
-    : undefined;
-}
+};
 
 export const checkRemoval: HostCheck = (facts) => {
   const { memberId: id, schema } = facts.data;
@@ -151,7 +157,7 @@ export const checkRemoval: HostCheck = (facts) => {
         ? `its id ${formatId(id)} is not among the members that ${namesOf(cluster!)} list`
         : `its database lists its own id ${formatId(id)} as removed`,
     ],
-    steps: replaceSteps(facts, cluster, cluster && evidenceOfForce(facts, cluster)),
+    steps: replaceSteps(facts, cluster),
     avoid: 'Do not use --force-new-cluster: it would make a second cluster with the same id.',
   };
 };
@@ -282,14 +288,14 @@ export const checkJoin: HostCheck = (facts) => {
 export const checkNestedRestore: HostCheck = (facts) => {
   const { nested, data, host } = facts;
   const revision = facts.own.metrics?.revision ?? data.revision ?? 0;
-  if (!nested || (nested.revision <= revision && !nested.isOlder)) return undefined;
+  if (!nested) return undefined;
   // A bump makes any leftover restore look newer than a member that has joined its cluster on purpose.
   const isFounder = data.isBootstrapped === true && data.memberId === initialMemberId(facts);
   const isCertain = nested.isOlder && nested.revision > revision && (data.wal === 'absent' || isFounder);
   const dataDir = dataDirOf(host);
   const owner =
     host.account && host.account.uid !== 0
-      ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(dataDir)}`]
+      ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(`${dataDir}/member`)}`]
       : [];
   const isSimple =
     isCertain &&
