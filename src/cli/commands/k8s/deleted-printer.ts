@@ -108,7 +108,7 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
     const isRepeated = shown.filter((one) => one.isWholeNamespace && one.namespace === namespace).length > 1;
     const what = isWholeNamespace
       ? `the namespace ${namespace}${isRepeated ? ` as of ${timeText(objects[0]!)}` : ''}${lacksSome ? ', without what was deleted before it' : ''}`
-      : `what was deleted ${place} since ${timeText(objects[0]!)}`;
+      : `what was deleted ${place} ${objects[0]!.timeMs === undefined ? `after revision ${revision}` : `since ${timeText(objects[0]!)}`}`;
     const wait =
       isWholeNamespace && objects[0]!.endRevision === undefined
         ? 'It is still terminating: apply the manifests once it is gone'

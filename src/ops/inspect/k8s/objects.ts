@@ -1,5 +1,6 @@
 /** Reads the Kubernetes objects of a state in key order. */
 import { prefixEnd } from '../../../bytes/memory/order.ts';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../../errors.ts';
@@ -24,7 +25,7 @@ import { type Deletion, findDeletion } from '../../../state/deletion.ts';
 import { readState, type State, type StateOptions } from '../../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../../store/mvcc/key-directory.ts';
 import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
-import { findRegistryPrefix } from './prefix.ts';
+import { findRegistryPrefixes } from './prefix.ts';
 import { type IsMeant, meaningOf } from './resource-words.ts';
 
 export interface ObjectsOptions extends StateOptions {
@@ -78,11 +79,7 @@ export async function readObjects<T>(
   const matches = options.selector === undefined ? undefined : parseSelector(options.selector);
   return readState(path, options, context, async (state) => {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
-    const { registryPrefix = await findRegistryPrefix(state.rows, pacer) } = options;
-    if (options.registryPrefix === undefined && registryPrefix !== REGISTRY_PREFIX)
-      context.notice?.(
-        `reading the objects under ${registryPrefix}${registryPrefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
-      );
+    const registryPrefix = options.registryPrefix ?? (await choosePrefix(state, pacer, context));
     const root = Buffer.from(registryRoot(registryPrefix));
     const range = { from: root, to: prefixEnd(root) };
     using directory = await KeyDirectory.read(state.rows, {
@@ -99,6 +96,22 @@ export async function readObjects<T>(
 }
 
 const OPENSHIFT_NOTE = "; OpenShift's own objects, such as routes, need --registry-prefix /openshift.io";
+
+const PREFIXES_SHOWN = 3;
+
+/** Several clusters can share one etcd, so the notice names the prefixes that are not read. */
+async function choosePrefix({ rows }: State, pacer: Pacer, { notice }: Context): Promise<string> {
+  const [prefix, ...others] = await findRegistryPrefixes(rows, pacer);
+  const shown =
+    escapeControls(others.slice(0, PREFIXES_SHOWN).join(', ')) +
+    (others.length > PREFIXES_SHOWN ? ', …' : '');
+  const rest = others.length > 0 ? `; those under ${shown} need --registry-prefix` : '';
+  if (prefix !== REGISTRY_PREFIX || rest)
+    notice?.(
+      `reading the objects under ${prefix}${rest}${prefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
+    );
+  return prefix;
+}
 
 interface Selection extends ObjectsOptions {
   registryPrefix: string;

@@ -5,28 +5,33 @@ import { parseRegistryKey, REGISTRY_PREFIX } from '../../../format/kube/registry
 import type { BackendView } from '../../../store/backend/backend.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 
-/** Number of objects after which one prefix has won. */
-const VOTES_ENOUGH = 1000;
+/** Limit on the counted objects of a prefix, and on the number of prefixes. */
+const VOTES_MAX = 1000;
 
 /**
- * Returns the prefix under which most built-in objects live, or else under which the first one has lived. Any key counts for
- * the default, which also wins a tie.
+ * Returns the prefixes that have built-in objects, the one with the most first. Any key counts
+ * for the default, which also wins a tie.
  */
-export async function findRegistryPrefix(rows: BackendView, pacer: Pacer): Promise<string> {
+export async function findRegistryPrefixes(rows: BackendView, pacer: Pacer): Promise<[string, ...string[]]> {
   const liveKeys = new Map<string, Set<string>>();
+  /** The prefix that has reached the limit last, with its slash. */
+  let full: string | undefined;
   await eachRecord(rows, { pacer, report() {} }, ({ isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
-    const key = isEmpty ? '' : latin1(value.subarray(keyStart, keyEnd));
+    const key = isEmpty ? '' : latin1(value, keyStart, keyEnd);
+    if (full !== undefined && key.startsWith(full)) return true;
     const prefix = key.startsWith(`${REGISTRY_PREFIX}/`) ? REGISTRY_PREFIX : prefixOfObject(key);
     if (prefix === undefined) return true;
     const keys = liveKeys.get(prefix) ?? new Set();
     liveKeys.set(prefix, keys);
-    if (isTombstone) keys.delete(key);
+    if (keys.size === VOTES_MAX) full = `${prefix}/`;
+    else if (isTombstone) keys.delete(key);
     else keys.add(key);
-    return keys.size < VOTES_ENOUGH && liveKeys.size < VOTES_ENOUGH;
+    return liveKeys.size < VOTES_MAX;
   });
   const votesOf = (prefix: string): number =>
     liveKeys.get(prefix)!.size + (prefix === REGISTRY_PREFIX ? 0.5 : 0);
-  return [...liveKeys.keys()].sort((a, b) => votesOf(b) - votesOf(a))[0] ?? REGISTRY_PREFIX;
+  const [first = REGISTRY_PREFIX, ...others] = [...liveKeys.keys()].sort((a, b) => votesOf(b) - votesOf(a));
+  return [first, ...others];
 }
 
 /** Returns the shortest prefix below which the key names a built-in object. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemorySource } from '../../../../src/bytes/disk/source.ts';
 import { Pacer } from '../../../../src/bytes/work/pacer.ts';
-import { findRegistryPrefix } from '../../../../src/ops/inspect/k8s/prefix.ts';
+import { findRegistryPrefixes } from '../../../../src/ops/inspect/k8s/prefix.ts';
 import { BoltView } from '../../../../src/store/backend/bolt-view.ts';
 import { buildDatabase, deletion, put } from '../../../store/database-builder.ts';
 
@@ -17,7 +17,7 @@ const CASES: ReadonlyArray<readonly [prefix: string, ...keys: string[]]> = [
 for (const [prefix, ...keys] of CASES) {
   test(`finds ${prefix} in ${keys.join(', ')}`, async () => {
     const source = new MemorySource(buildDatabase({ records: keys.map((key, i) => put(i + 2, key)) }));
-    assert.equal(await findRegistryPrefix(new BoltView(source), new Pacer()), prefix);
+    assert.equal((await findRegistryPrefixes(new BoltView(source), new Pacer()))[0], prefix);
   });
 }
 
@@ -28,5 +28,13 @@ test('counts no deleted objects', async () => {
     deletion(4, '/registry/pods/a/b'),
   ];
   const view = new BoltView(new MemorySource(buildDatabase({ records })));
-  assert.equal(await findRegistryPrefix(view, new Pacer()), '/other');
+  assert.deepEqual(await findRegistryPrefixes(view, new Pacer()), ['/other', '/registry']);
+});
+
+test('finds a second cluster behind many objects of the first', async () => {
+  const keys = [...Array.from({ length: 1100 }, (_, at) => `/a/pods/a/${at}`), '/b/pods/a/b'];
+  const view = new BoltView(
+    new MemorySource(buildDatabase({ records: keys.map((key, i) => put(i + 2, key)) })),
+  );
+  assert.deepEqual(await findRegistryPrefixes(view, new Pacer()), ['/a', '/b']);
 });
