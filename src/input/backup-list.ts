@@ -214,7 +214,8 @@ async function addFolder(
         for (const part of below) parts.push({ ...part, name: `${name}/${part.name}` });
       }
       // The folder of a backup is never skipped, even if it is unreadable or holds only a member.
-      else if (layoutOfFolder(name, [])) list.backups.push({ path, modifiedMs }, ...backupIn(subfolder));
+      else if (layoutOfFolder(name, []))
+        list.backups.push(...backupsOfMember({ path, modifiedMs }, subfolder, walk.options));
       else list.skipped.push({ path, reason: 'directory' });
     }
   }
@@ -233,6 +234,19 @@ function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: 
       entries.every((one) => !one.name.startsWith(expected));
     return isLost ? { path: childOf(path, expected), modifiedMs } : [];
   });
+}
+
+/** Returns the subfolder of a layout that holds a member, and then its backup, which a nightly check requires. */
+function backupsOfMember(
+  own: ListedBackup,
+  folder: Folder | undefined,
+  { isNightly }: ListOptions,
+): ListedBackup[] {
+  const name = layoutOfFolder(basename(own.path), [])?.folder?.backup;
+  const [backup] = backupIn(folder);
+  // Writing the backup can be the last change of the folder, but the member is older.
+  if (backup) return [{ ...own, modifiedMs: backup.modifiedMs }, backup];
+  return folder && name !== undefined && isNightly ? [own, { ...own, path: childOf(own.path, name) }] : [own];
 }
 
 /** Returns the backup that a layout has put into a copy of a data directory. */

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
+import { isNamedAsBackup } from '../../src/input/layouts.ts';
 import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
 import { findLastBreak } from '../../src/ops/backup/history.ts';
 import { type BackupName, formatBackupName } from '../../src/ops/backup/name.ts';
@@ -39,6 +40,7 @@ test('keeps the newest backups of the cluster, and every file that it did not na
   for (source.revision = 8; source.revision <= 10; source.revision++)
     names.push(basename((await run(source, folder, { keep: 2 })).path));
   assert.deepEqual(readdirSync(folder), [...others, ...names.slice(1)].sort());
+  assert.ok(isNamedAsBackup(names[2]!));
   assert.equal(statSync(join(folder, names[2]!)).mode & 0o777, 0o600);
 });
 
@@ -99,15 +101,18 @@ for (const [evidence, marks] of Object.entries({
     );
   });
 
-test('takes a lower term for another history only at a higher revision', () => {
-  const at = (timeMs: number, revision: number, term?: number): BackupName => ({
+test('takes more revisions than raft entries for another history', () => {
+  const at = (timeMs: number, revision: number, index?: number): BackupName => ({
     clusterId: 7n,
     timeMs,
     revision,
-    term,
+    index,
   });
-  assert.equal(findLastBreak([at(0, 5, 3), at(1, 6), at(2, 7, 2), at(3, 8, 2)])?.first.revision, 7);
-  assert.equal(findLastBreak([at(0, 5, 3), at(1, 5, 2), at(2, 6, 3)]), undefined);
+  assert.equal(
+    findLastBreak([at(0, 5, 9), at(1, 6), at(2, 1000, 12), at(3, 1001, 13)])?.first.revision,
+    1000,
+  );
+  assert.equal(findLastBreak([at(0, 5, 9), at(1, 5, 8), at(2, 7, 11)]), undefined);
 });
 
 test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {

@@ -3,7 +3,8 @@ import type { TestContext } from 'node:test';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';
 import { alarmResponse, hashKvResponse, statusResponse } from '../../src/format/proto/maintenance-service.ts';
 import { ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
-import { buildDatabase, put, sealed } from '../store/database-builder.ts';
+import { encodeIndex } from '../../src/store/schema/rows.ts';
+import { buildDatabase, metaRows, put, sealed } from '../store/database-builder.ts';
 import { sendBackup, startSnapshotServer } from './snapshot-server.ts';
 
 export interface BackupSource {
@@ -49,7 +50,12 @@ export async function startBackupSource(
       const { revision, isDamaged } = source;
       const records = [put(2, 'a'), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
       for (let main = 4; main <= revision; main++) records.push(put(main, `k${main}`));
-      const backup = sealed(buildDatabase({ records }));
+      const backup = sealed(
+        buildDatabase({
+          records,
+          buckets: { meta: metaRows({ consistent_index: encodeIndex(revision + 20) }) },
+        }),
+      );
       await source.beforeSending();
       await sendBackup(stream, { database: backup.subarray(0, -32), digest: backup.subarray(-32) });
     },

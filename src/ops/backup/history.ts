@@ -1,6 +1,6 @@
 /**
  * Shows that two backups with one cluster id have different histories, as after a wipe or a restore. Within a history,
- * the revision and the term only rise, records never change, and only a compaction removes them.
+ * each revision takes a raft entry, records never change, and only a compaction removes them.
  */
 import { createHash } from 'node:crypto';
 import { Pacer } from '../../bytes/work/pacer.ts';
@@ -16,12 +16,12 @@ const CONCURRENT_MS = 1000;
 /** A longer digest would confirm the guess of a secret in an encrypted backup. */
 const DIGEST_DIGITS = 4;
 
-type HistoryMarks = Pick<BackupName, 'term' | 'oldest'>;
+type HistoryMarks = Pick<BackupName, 'index' | 'oldest'>;
 
 /** Reads the marks of a backup that has passed its check. */
 export async function readHistoryMarks(path: string, signal: AbortSignal | undefined): Promise<HistoryMarks> {
   using database = openDatabase(path, () => {});
-  const marks: HistoryMarks = { term: schemaOfBolt(database.bolt, () => {}).term };
+  const marks: HistoryMarks = { index: schemaOfBolt(database.bolt, () => {}).consistentIndex };
   const { scheduled, finished } = readMarks(database.bolt);
   // Members finish a compaction at different times.
   if (scheduled !== finished) return marks;
@@ -37,8 +37,9 @@ export async function readHistoryMarks(path: string, signal: AbortSignal | undef
 
 /** Returns the evidence that a later backup does not continue an earlier one, or undefined if there is none. */
 function evidenceOfBreak(before: BackupName, after: BackupName): string | undefined {
-  if (after.revision > before.revision && (after.term ?? Infinity) < (before.term ?? 0))
-    return 'the term fell';
+  const revisionCount = after.revision - before.revision;
+  if (revisionCount > 0 && before.index && after.index && after.index - before.index < revisionCount)
+    return 'the raft log started anew';
   const [old, now] = [before.oldest, after.oldest];
   if (old && old.revision === now?.revision && old.digest !== now.digest) return 'the oldest record changed';
   if (after.timeMs - before.timeMs <= CONCURRENT_MS) return undefined;
