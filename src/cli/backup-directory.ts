@@ -21,8 +21,8 @@ export async function withNewestBackup(
   if (newest === undefined || newest.path === directory) return error;
   const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
   const words = flags
-    .filter(({ name }) => name !== 'json' && !definition?.flags[name]?.isOperand)
-    .map(({ name, value }) => argument(`${flagText(name)}=${value}`));
+    .filter(({ name }) => !['json', 'password'].includes(name) && !definition?.flags[name]?.isOperand)
+    .map(({ name, value }) => argument(`${flagText(name)}=${name === 'user' ? value.split(':')[0] : value}`));
   const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   return new ToolError(error.code, message, {

@@ -129,7 +129,8 @@ function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview:
     values.set('leases', 'recreate');
     notes.push(`Keys that had a lease will expire again; ${flagText('leases')} drop keeps them forever.`);
   }
-  // A member can advance between the two runs.
+  // A time such as `1h ago`, and the end of a member, both advance between the two runs.
+  if (flags.until !== undefined) values.set('until', String(preview.sourceRevision));
   const isLatest = flags.rev === 0 && flags.until === undefined;
   if (isLatest && isLocalDirectory(path)) values.set('rev', String(preview.sourceRevision));
   if (flags.if === 'any')
