@@ -5,6 +5,7 @@
  */
 import { isThere } from '../bytes/disk/directory.ts';
 import type { Source } from '../bytes/disk/source.ts';
+import { pathArgument } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { advised, withVerify } from '../check/advice.ts';
 import { checkSize } from '../check/database.ts';
@@ -37,9 +38,11 @@ import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
+import { schemaOfView } from '../member/schema-reader.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
+import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
 import { type Base, isDataError, openBase } from './base.ts';
 import { LenientView } from './lenient-view.ts';
 import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
@@ -76,6 +79,10 @@ export class State {
   readonly newestRows: BackendView;
   /** Whether etcd runs on the input. */
   readonly isLive: boolean;
+  /** Whether a partial recovery has written the input, so that keys may be missing or old. */
+  readonly isPartial: boolean;
+  /** The flags that a suggested command needs to read the same input, each with a leading space. */
+  readonly inputFlags: string;
   readonly revision: number;
   /** Newest stored revision, even if an older one was requested. */
   readonly newestRevision: number;
@@ -99,6 +106,8 @@ export class State {
     this.rows = fields.rows;
     this.newestRows = fields.newestRows;
     this.isLive = fields.isLive;
+    this.isPartial = fields.isPartial;
+    this.inputFlags = fields.inputFlags;
     this.revision = fields.revision;
     this.newestRevision = fields.newestRevision;
     this.compactRevision = fields.compactRevision;
@@ -269,7 +278,7 @@ type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isL
 
 async function openState(
   { path, input, databaseName, database, base, isLive }: Opening,
-  { revision: asked = 0, until, encryptionConfig }: StateOptions,
+  { revision: asked = 0, until, encryptionConfig, walDir }: StateOptions,
   damage: Damage,
   context: Context,
 ): Promise<State> {
@@ -291,6 +300,15 @@ async function openState(
     compactRevision,
     EMPTY_STORE_REVISION,
   );
+  const isPartial =
+    stored.get('meta', Buffer.from(ORIGIN_KEY)) !== undefined &&
+    originOf(
+      schemaOfView(stored, path, () => {}),
+      current,
+    )?.isLossy === true;
+  if (isPartial) context.notice?.(`${path} comes from a partial recovery, so keys may be missing or old`);
+  const inputFlags =
+    (context.inputFlags ?? '') + (walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`);
   const pacer = new Pacer({ signal: context.signal });
   const point =
     until &&
@@ -299,7 +317,7 @@ async function openState(
     ).resolveInMember(
       until,
       { rows: stored, revision: current, compactRevision, pacer },
-      { wal: base?.wal, path: isLive ? 'STOPPED-MEMBER' : path },
+      { wal: base?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
     ));
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`);
   const revision = point?.revision ?? asked;
@@ -308,6 +326,7 @@ async function openState(
     compactRevision,
     flag: until ? '--until' : '--rev',
     input: isLive ? undefined : path,
+    inputFlags,
   });
   const isPast = revision !== 0 && revision < current;
   return new State({
@@ -318,6 +337,8 @@ async function openState(
     rows: isPast ? new AtRevision(rows, revision) : rows,
     newestRows: rows,
     isLive,
+    isPartial,
+    inputFlags,
     revision: isPast ? revision : current,
     newestRevision: current,
     compactRevision,

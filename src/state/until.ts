@@ -55,7 +55,7 @@ export async function resolveUntil(until: Until, subject: UntilSubject): Promise
 export async function resolveInMember(
   until: Until,
   state: Pick<UntilSubject, 'rows' | 'revision' | 'compactRevision' | 'pacer'>,
-  { wal, path }: { wal: EffectiveWal | undefined; path: string },
+  { wal, path, inputFlags = '' }: { wal: EffectiveWal | undefined; path: string; inputFlags?: string },
 ): Promise<ResolvedUntil> {
   const stored = state.rows.get('meta', Buffer.from('consistent_index'));
   const index = stored ? indexOf(stored, 'consistent_index') : 0;
@@ -69,7 +69,7 @@ export async function resolveInMember(
         ? `before-delete:${until.deletedKey}`
         : undefined;
   const commandFor = (wanted: string): string =>
-    `etcdkit recover ${pathArgument(path)} --until ${argument(wanted)} -o earlier.db`;
+    `etcdkit recover ${pathArgument(path)}${inputFlags} --until ${argument(wanted)} -o earlier.db`;
   const point = await resolveUntil(until, { ...state, index, entries, isFromStart }).catch(
     (error: unknown) => {
       const isMissing = error instanceof ToolError && error.code === 'recover.until';

@@ -22,6 +22,16 @@ export function wrapped(start: string, text: string, indent = start.length): str
   return `${lines.join('\n')}\n`;
 }
 
+/** A longer path does not count towards the width, so that the verdict stays on the first line. */
+const PATH_LENGTH_MAX = 40;
+
+/** Formats the first line of a report. */
+export function headLine(path: string, verdict: string): string {
+  return path.length > PATH_LENGTH_MAX
+    ? `${escapeControls(path)}: ${wrapped('', verdict, 2)}`
+    : wrapped('', `${path}: ${verdict}`, 2);
+}
+
 /** Splits a message into its words and the command that it ends with. */
 export function splitCommand(message: string): { words: string; command: string | undefined } {
   const [, words = '', command] = FINAL_COMMAND.exec(message) ?? [];

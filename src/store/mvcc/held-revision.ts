@@ -10,6 +10,8 @@ interface HeldRevisions {
   flag?: string;
   /** Path of the input, for the command in the hint. */
   input?: string | undefined;
+  /** The flags that go with `input`, each with a leading space. */
+  inputFlags?: string;
 }
 
 /**
@@ -18,7 +20,7 @@ interface HeldRevisions {
  */
 export function assertHeldRevision(
   revision: number,
-  { current, compactRevision, flag = '--rev', input = 'STOPPED-MEMBER' }: HeldRevisions,
+  { current, compactRevision, flag = '--rev', input = 'STOPPED-MEMBER', inputFlags = '' }: HeldRevisions,
 ): void {
   if (revision !== 0 && revision < compactRevision) {
     throw new ToolError(
@@ -26,7 +28,7 @@ export function assertHeldRevision(
       `revision ${revision} was compacted: the oldest available is ${compactRevision}`,
       {
         upstream: 'mvcc: required revision has been compacted',
-        hint: `${flag} ${compactRevision} or higher\nto rebuild it from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(input)} --until ${revision} -o earlier.db`,
+        hint: `${flag} ${compactRevision} or higher\nto rebuild it from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(input)}${inputFlags} --until ${revision} -o earlier.db`,
       },
     );
   }

@@ -13,7 +13,7 @@ interface Nothing {
 export function describeNothing(
   { revision, deletions }: Nothing,
   path: string,
-  { kind, namespace: name, selector }: ObjectsOptions,
+  { kind, namespace: name, selector, walDir, registryPrefix }: ObjectsOptions,
 ): string {
   const none = `There are no such objects at revision ${revision}.`;
   if (!deletions) return `${none}\n`;
@@ -33,6 +33,8 @@ export function describeNothing(
     ...(kind === undefined ? [] : [argument(kind)]),
     ...(name === undefined ? [] : ['-n', argument(name)]),
   ];
+  for (const [flag, value] of Object.entries({ 'wal-dir': walDir, 'registry-prefix': registryPrefix }))
+    if (value !== undefined) words.push(flagText(flag), argument(value));
   return stepLines(
     `${none} ${what}${hint}.${earlier} To list the deletions`,
     `etcdkit k8s deleted ${words.join(' ')}`,

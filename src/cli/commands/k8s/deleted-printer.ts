@@ -6,7 +6,7 @@ import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspec
 import { flagText } from '../../flags.ts';
 import { Columns } from '../../print/columns.ts';
 import type { ReportEntry } from '../../print/report.ts';
-import { stepLines, wrapped } from '../../print/text.ts';
+import { headLine, stepLines, wrapped } from '../../print/text.ts';
 
 /** Number of commands for the latest incidents, besides those for whole namespaces. */
 const SHOWN_COMMANDS = 3;
@@ -49,7 +49,7 @@ export function deletedText(
   const rows = incidents.flatMap((incident) => rowsOf(incident, isVerbose));
   const table = new Columns(rows);
   return [
-    wrapped('', `${path}: ${plural(count, 'object')} deleted${when}${among}`, 2),
+    headLine(path, `${plural(count, 'object')} deleted${when}${among}`),
     table.head(),
     ...rows.map((row) => table.row(row)),
     commandLines(report, isVerbose),

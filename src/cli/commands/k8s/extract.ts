@@ -3,6 +3,7 @@ import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
+import type { ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../flags.ts';
@@ -96,7 +97,10 @@ function extractText(
     isIncomplete,
     isApplyReady,
     isOnlyDeleted,
-  }: Record<'isIncomplete' | 'isApplyReady' | 'isOnlyDeleted', boolean>,
+    kind,
+    namespace,
+  }: Record<'isIncomplete' | 'isApplyReady' | 'isOnlyDeleted', boolean> &
+    Pick<ObjectsOptions, 'kind' | 'namespace'>,
 ): string {
   const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${directory}`;
   let text = `${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, ${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}\n`;
@@ -109,8 +113,16 @@ function extractText(
       `kubectl patch pv ${volume} ${RELEASE}`,
     );
   if (!isApplyReady || fileCount === 0) return text;
-  const purpose = isIncomplete ? 'To apply only this incomplete result' : 'To create the objects';
-  return text + stepLines(purpose, `kubectl apply -f ${pathArgument(directory)}`);
+  const what = isIncomplete ? 'the objects of this incomplete result' : 'the objects';
+  const command = (verb: string): string => `kubectl ${verb} -f ${pathArgument(directory)}`;
+  if (isOnlyDeleted) return text + stepLines(`To create ${what}`, command('apply'));
+  if (kind === undefined && namespace !== undefined)
+    return text + stepLines(`To create ${what}, and set any that exist back to this state`, command('apply'));
+  return (
+    text +
+    stepLines(`To create ${what} that are missing, and leave the others as they are`, command('create')) +
+    stepLines('With apply instead of create, the others are set back to this state')
+  );
 }
 
 /** Arguments of `kubectl patch` that release a retained volume by removing the uid of its deleted claim. */

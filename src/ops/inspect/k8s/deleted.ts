@@ -60,7 +60,7 @@ export interface Incident {
   objects: DeletedObject[];
   /** Last revision before the incident, or that of the compaction if it is later. */
   revision: number;
-  /** Whether the compaction has dropped the last intact version of an object that the cluster does not generate. */
+  /** Whether the compaction may have dropped an object that the cluster does not generate. */
   isCompacted: boolean;
   /** The command that writes the manifests. Undefined if all are compacted, generated, or exist again. */
   command: string | undefined;
@@ -111,7 +111,10 @@ export function findIncidents(
     const incidents = groupIncidents(found).map((group): Incident => {
       const needed = group.objects.filter(({ isGenerated, existsAgain }) => !isGenerated && !existsAgain);
       const first = (group.isWholeNamespace ? undefined : needed[0]) ?? group.objects[0]!;
-      const isCompacted = needed.some((one) => one.revision <= compactRevision);
+      // The objects of a namespace can be gone without a trace. A single one is stored until its removal.
+      const isCompacted = needed.some(
+        (one) => (group.isWholeNamespace ? one.revision : (one.endRevision ?? Infinity)) <= compactRevision,
+      );
       const incident = { ...group, revision: Math.max(first.revision - 1, compactRevision), isCompacted };
       const isReadable = needed.some((one) => (one.endRevision ?? Infinity) > compactRevision);
       const recreated = group.objects.filter(

@@ -90,6 +90,13 @@ async function writeManifests(
     if (!(error instanceof CorruptError)) throw error;
     state.report(findingOf(error));
   });
+  if (state.isPartial)
+    state.report({
+      code: 'recover.loss',
+      severity: 'lossy',
+      where: { file: state.path },
+      message: 'objects that the recovery has lost have no manifest',
+    });
   const writer = new ManifestWriter(
     objects,
     staged,

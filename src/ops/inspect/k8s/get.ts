@@ -4,6 +4,7 @@ import { ToolError } from '../../../errors.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
 import type { Context } from '../../../input/context.ts';
+import type { State } from '../../../state/state.ts';
 import { type Deletions, type ObjectsOptions, readObjects, type StoredObject } from './objects.ts';
 import { servedObject } from './served.ts';
 
@@ -33,7 +34,7 @@ export async function getObject(
     const found: StoredObject[] = [];
     for await (const object of objects.chosen()) found.push(object);
     const [only] = found;
-    if (!only) throw notFound(path, objects.state.revision, await objects.deletions(), options);
+    if (!only) throw notFound(objects.state, await objects.deletions(), options);
     if (found.length > 1) throw ambiguous(found, options);
     const value = objects.valueOf(only);
     if (value.encoding === 'encrypted') throw encrypted(only, value);
@@ -61,22 +62,23 @@ export async function eachServedObject(
 }
 
 function notFound(
-  path: string,
-  revision: number,
+  { path, inputFlags, revision }: State,
   deletions: Deletions | undefined,
-  { kind, name, namespace }: GetObjectOptions,
+  { kind, name, namespace, selector }: GetObjectOptions,
 ): ToolError {
-  const where = namespace === undefined ? '' : ` in namespace ${namespace}`;
+  const where =
+    (selector === undefined ? '' : ' with these labels') +
+    (namespace === undefined ? '' : ` in namespace ${namespace}`);
   const message = `there is no ${kind} ${name}${where} at revision ${revision}`;
   if (!deletions) return new ToolError('kube.not-found', message);
   const { lastRevision, count } = deletions;
   if (count > 1)
     return new ToolError('kube.not-found', `${message}: ${count} with that name were deleted`, {
-      hint: `etcdkit k8s deleted ${pathArgument(path)} ${argument(kind)} --verbose`,
+      hint: `etcdkit k8s deleted ${pathArgument(path)}${inputFlags} ${argument(kind)} --verbose`,
     });
   const hint =
     lastRevision === undefined
-      ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(path)} --until ${deletions.revision - 1} -o earlier.db`
+      ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(path)}${inputFlags} --until ${deletions.revision - 1} -o earlier.db`
       : `--rev ${lastRevision} shows it as it was`;
   return new ToolError('kube.not-found', `${message}: it was deleted at revision ${deletions.revision}`, {
     hint,

@@ -10,7 +10,8 @@ import {
   type ExtractOptions,
   type ExtractReport,
 } from '../../../../src/ops/inspect/k8s/extract.ts';
-import { buildDatabase, put } from '../../../store/database-builder.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../../../../src/store/schema/origin.ts';
+import { buildDatabase, MEMBER, metaRows, put } from '../../../store/database-builder.ts';
 import { kubernetesDatabase } from '../../../support/kubernetes.ts';
 import { scratch } from '../../../support/scratch.ts';
 
@@ -156,5 +157,17 @@ test('reports a backup whose SHA-256 does not match', async () => {
   assert.deepEqual(
     (await extract(path, {})).findings.map(({ code }) => code),
     ['backup.digest'],
+  );
+});
+
+test('reports a loss if the input comes from a partial recovery', async () => {
+  const path = join(folder, 'partial.db');
+  const state = { consistentIndex: 20, revision: 2, members: [MEMBER] };
+  const origin = encodeOrigin({ command: 'recover', changes: [], isLossy: true }, state);
+  const records = [put(2, '/registry/configmaps/a/b', { value: '{"apiVersion":"v1","kind":"ConfigMap"}' })];
+  writeFileSync(path, buildDatabase({ records, buckets: { meta: metaRows({ [ORIGIN_KEY]: origin }) } }));
+  assert.deepEqual(
+    (await extract(path, {})).findings.map(({ code }) => code),
+    ['recover.loss'],
   );
 });
