@@ -34,7 +34,7 @@ export class DisplayNames {
     return {
       ...context,
       log: { debug: at('debug'), info: at('info'), warn: at('warn') },
-      ...(progress && { progress: (label) => progress(this.#text(label)) }),
+      ...(progress && { progress: (label, options) => progress(this.#text(label), options) }),
       ...(notice && { notice: (line) => notice(this.#text(line)) }),
     };
   }

@@ -9,7 +9,7 @@ import { describeOrigin } from '../../store/schema/origin.ts';
 import { flagText } from '../flags.ts';
 import { findingJson, findingLines, groupFindings } from './findings.ts';
 import type { ReportEntry } from './report.ts';
-import { labeledLine, splitCommand, stepLines, wrapped } from './text.ts';
+import { headLine, labeledLine, splitCommand, stepLines } from './text.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
@@ -29,7 +29,7 @@ export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boo
   const { path, origin, cluster } = report;
   const isRead = report.kind !== 'unknown' && report.totalBytes > 0;
   const head = [
-    wrapped('', `${path}: ${describeVerifyVerdict(report)}`, 2),
+    headLine(path, describeVerifyVerdict(report)),
     isRead ? summaryLine(report) : '',
     origin ? labeledLine('origin', describeOrigin(origin).join('; ')) : '',
     cluster ? labeledLine('cluster', describeCluster(cluster)) : '',
@@ -44,13 +44,17 @@ export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boo
 function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): string {
   const { clusterVersion, members, memberId, keys, revision } = facts;
   const version = clusterVersion ?? facts.storageVersion;
+  // The figures are those of the database, and etcd applies the rest at its start.
+  const laterCount =
+    revision === undefined ? 0 : (facts.logLastIndex ?? 0) - (facts.consistentIndex ?? Infinity);
   const isFile = kind === 'backup' || kind === 'database';
   const parts = [
     memberId !== undefined && `${facts.memberName ?? memberId}${members ? ` of ${members}` : ''}`,
     version && `etcd ${version.replace(/^(\d+\.\d+)\.\d+$/, '$1')}`,
     memberId === undefined && members && plural(members, 'member'),
     keys !== undefined && plural(keys, 'key'),
-    kind !== 'log directory' && `revision ${revision ?? 'unknown'}`,
+    kind !== 'log directory' &&
+      `revision ${revision ?? 'unknown'}${laterCount > 0 ? ` before ${plural(laterCount, 'WAL entry', 'WAL entries')}` : ''}`,
     humanizeBytes(totalBytes),
   ];
   // A backup that was cut off looks like a database.

@@ -7,6 +7,8 @@ import type { Redaction } from './redaction.ts';
 
 /** Share of the file from which one key is remarkable in any database, and from which it explains a full one. */
 const KEY_SHARE_MIN = { remarkable: 0.5, full: 0.25 };
+/** Page overhead alone stays below this share. */
+const OTHER_SHARE_MIN = 0.75;
 
 /** Returns nothing for a database that is not full, unless one key takes most of it. */
 export function explainSpace(
@@ -30,6 +32,9 @@ export function explainSpace(
     [total.historyBytes + total.tombstoneBytes, 'Old revisions take'],
     [freeBytes, 'Free pages take'],
   ];
+  const otherBytes = uses.reduce((rest, [bytes]) => rest - bytes, sizeBytes);
+  if (otherBytes >= OTHER_SHARE_MIN * sizeBytes)
+    return markup`Data other than keys, such as leases, takes ${share(otherBytes)}. ${forecastText(space)}`;
   const [bytes, words] = uses.sort(([a], [b]) => b - a)[0]!;
   const prefix =
     rows[0] &&

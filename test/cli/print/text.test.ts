@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hintLines, splitCommand, wrapped } from '../../../src/cli/print/text.ts';
+import { headLine, hintLines, splitCommand, wrapped } from '../../../src/cli/print/text.ts';
 import { paintVerdicts } from '../../../src/cli/print/verdict-colours.ts';
 
 test('wraps at 100 columns, but not inside quoted data', () => {
   const start = 'x'.repeat(90);
   assert.equal(wrapped('> ', `${start} fits "a  key" next`), `> ${start} fits\n  "a  key" next\n`);
+});
+
+test('keeps a verdict on the line of a long path', () => {
+  const path = 'x'.repeat(98);
+  assert.equal(headLine(path, 'GOOD, but read-only'), `${path}: GOOD, but read-only\n`);
 });
 
 test('puts a final command on its own line, and leaves prose alone', () => {

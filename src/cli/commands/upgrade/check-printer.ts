@@ -4,7 +4,7 @@ import { countsAsDamage } from '../../../check/outcome.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
 import { findingJson, findingLines } from '../../print/findings.ts';
 import type { ReportEntry } from '../../print/report.ts';
-import { labeledLine, stepLines, wrapped } from '../../print/text.ts';
+import { headLine, labeledLine, stepLines, wrapped } from '../../print/text.ts';
 
 function isReady({ findings }: UpgradeReport): boolean {
   return !findings.some(countsAsDamage);
@@ -12,7 +12,7 @@ function isReady({ findings }: UpgradeReport): boolean {
 
 export function upgradeText(report: UpgradeReport, { isVerbose }: { isVerbose: boolean }): string {
   const { path, findings, checked, unseen } = report;
-  let text = wrapped('', `${path}: ${verdictOf(report)}`, 2) + labeledLine('input', contentOf(report));
+  let text = headLine(path, verdictOf(report)) + labeledLine('input', contentOf(report));
   for (const [at, { hint, ...finding }] of findings.entries()) {
     // If consecutive findings have the same hint, the hint is printed only after the last of them.
     const isShared = hint !== undefined && findings[at + 1]?.hint === hint;
