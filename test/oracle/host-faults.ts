@@ -338,9 +338,10 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     title: 'a full disk',
     cause: restartWith((a, site) => {
       renameSync(a.dataDir, a.path('/kept'));
+      // If the WAL keeps its allocated blocks, etcd can reuse them and start.
       execFileSync('sh', [
         '-c',
-        'mkdir "$0" && mount -t tmpfs -o size=100m tmpfs "$0" && cp -a "$1/member" "$0"',
+        'mkdir "$0" && mount -t tmpfs -o size=100m tmpfs "$0" && cp -a --sparse=always "$1/member" "$0"',
         a.dataDir,
         a.path('/kept'),
       ]);
