@@ -251,10 +251,7 @@ export const CODES = {
   'kv.preview': ['call', 'the cluster does not have the revision of the reviewed preview'],
 
   'host.none': ['call', 'the host has no etcd whose settings this build can read'],
-  'host.unresolved': [
-    'call',
-    'the settings of the etcd of this host are unreadable, or depend on the kubelet',
-  ],
+  'host.unresolved': ['call', 'the settings of the etcd of this host cannot be read from its files'],
   'host.several': ['call', 'the host has several installations of etcd, and none was selected'],
 
   'restore.handover': ['call', 'k3s or RKE2 must restore its etcd itself'],

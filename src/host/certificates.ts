@@ -103,7 +103,10 @@ export function readPairFiles(host: Host): PairFile[] {
   ];
   return [
     // etcd loads the files for the calls to its peers even without TLS.
-    ...ofPeers.filter(({ problem }) => problem !== undefined || listensWithTls(host, 'peer')),
+    ...ofPeers.filter(
+      ({ problem, authorities }) =>
+        (problem ?? authorities?.problem) !== undefined || listensWithTls(host, 'peer'),
+    ),
     ...(listensWithTls(host, 'client') ? ofClients : []),
   ];
 }

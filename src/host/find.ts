@@ -7,7 +7,7 @@ import { memberDatabaseOf } from '../member/paths.ts';
 import { dataDirOf, type Host } from './host.ts';
 import { readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
-import { apiServerOf, readStaticPod, readStoppedPod } from './readers/static-pod.ts';
+import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
 import { readUnits } from './readers/unit.ts';
 import { Root } from './root.ts';
 
@@ -52,7 +52,7 @@ const OTHERS: ReadonlyArray<readonly [path: string, what: string, hint: string]>
 /** Returns the installations that a service or the kubelet starts. Throws `io.` errors. */
 export function listServices(root: Root): Host[] {
   const units = readUnits(root);
-  const others = [...readRancherServers(root), ...readStaticPod(root)];
+  const others = [...readRancherServers(root), ...readStaticPods(root)];
   // A package can leave a unit that is never used.
   const used = units.filter(
     (unit) => unit.isEnabled || isLockedByOther(memberDatabaseOf(`${dataDirOf(unit)}/member`)),
@@ -80,9 +80,9 @@ export function findHost({ root: path, installation }: HostOptions = {}): Host {
   if (vague && hosts.length === 0)
     throw new ToolError(
       'host.unresolved',
-      `${vague.source} takes ${vague.unresolved} from the kubelet, and no etcd runs that shows its value`,
+      `${vague.source} ${vague.unresolved}, and no running etcd shows its settings`,
       {
-        hint: 'replace valueFrom with the value, or check the data alone: etcdkit verify DIR',
+        hint: 'read the log of etcd, and check its data alone: etcdkit verify DIR',
       },
     );
   if (hosts.length === 1) return hosts[0]!;

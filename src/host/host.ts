@@ -19,8 +19,6 @@ export interface Mount {
 export interface ClientFiles {
   /** Set if the API server uses the files. Other files are for operators. */
   isApiServer?: boolean;
-  /** The endpoints of the API server. They can be those of other members. */
-  urls?: readonly string[];
   caFile: string | undefined;
   certFile: string;
   keyFile: string;
@@ -52,6 +50,8 @@ export interface Host {
   view: ProcessView;
   /** The version in the tag of an image, or else the program that can report it. */
   version: MinorVersion | { program: string } | undefined;
+  /** The release in the tag of an image, such as `3.6.5`. */
+  release?: string | undefined;
   /** Undefined if the user of etcd is unknown. */
   account: Account | undefined;
   /** A directory that systemd gives to that user, with its content, if it has another owner. */
@@ -62,7 +62,7 @@ export interface Host {
   /** The log of a static pod, or that of a unit. */
   log: { podDirectory: string } | { unit: string } | undefined;
   manifestFault?: ManifestFault | undefined;
-  /** A variable that the settings depend on, and whose value only the kubelet knows. */
+  /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */
   unresolved?: string | undefined;
 }
 

@@ -25,6 +25,8 @@ export interface UpgradeSubject {
   walDir?: string | undefined;
   /** The file that defines the host's etcd, if its settings were used. */
   source?: string;
+  /** The release that this host runs, such as `3.6.5`. */
+  release?: string | undefined;
   /** Absent if the settings are unknown. */
   config?: ConfigVerdict;
 }
@@ -46,7 +48,12 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
   const data = { path: question.path ?? dataDirOf(host!), walDir: host && settingPath(host, 'wal-dir') };
   if (configFile !== undefined) return { ...data, config: judgeFile(configFile, to, root) };
   return host
-    ? { ...data, source: host.source, config: judgeSettings(host.settings, to, host.source) }
+    ? {
+        ...data,
+        source: host.source,
+        release: host.release,
+        config: judgeSettings(host.settings, to, host.source),
+      }
     : data;
 }
 

@@ -84,6 +84,20 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
     },
     ['systemd', 'file', '/file.etcd'],
   ],
+  [
+    'an instance of a template with a bound data directory',
+    {
+      'lib/systemd/system/etcd@.service':
+        '[Service]\nBindPaths=/opt/data:/data\nExecStart=/usr/bin/etcd --name %i --data-dir /data --\n',
+      'etc/systemd/system/multi-user.target.wants/etcd@main.service': '',
+    },
+    ['systemd', 'main', '/opt/data'],
+  ],
+  [
+    'a static pod behind a proxy in the same pod',
+    { [MANIFEST]: POD.replace(/^( *)containers:\n( *)/m, '$&- command: [etcd, grpc-proxy, start]\n$2') },
+    ['kubeadm', 'cp1', '/mnt/restored/sub'],
+  ],
   ...['k3s', 'rke2'].map((kind): (typeof FOUND)[number] => [
     kind,
     {
@@ -156,4 +170,28 @@ test('rejects a value of the v2 API from etcd 3.6 on', (t) => {
   const { settings } = hostIn(t, { [MANIFEST]: podManifest({ args: ['--v2-deprecation=not-yet'] }) });
   const counts = (['3.5', '3.6'] as const).map((to) => judgeSettings(settings, to, '').findings.length);
   assert.deepEqual(counts, [0, 1]);
+});
+
+test('takes pods that share nothing for separate installations', (t) => {
+  const events = podManifest({ args: ['--listen-peer-urls=http://127.0.0.1:1'] }).replace(
+    /^metadata:.*\n(?: .*\n)*/m,
+    '',
+  );
+  const files = {
+    [MANIFEST]: POD,
+    'etc/kubernetes/manifests/events.yaml': `${events}metadata: { name: events }\n`,
+  };
+  assert.throws(() => hostIn(t, files), { code: 'host.several' });
+});
+
+test('does not take a manifest with a shell for an invalid one', (t) => {
+  const pod = 'kind: Pod\nspec: { containers: [{ name: etcd, command: [/bin/sh, -c, exec etcd] }] }\n';
+  assert.throws(() => hostIn(t, { [MANIFEST]: pod }), { code: 'host.unresolved', message: /through sh/ });
+});
+
+test('reads only the first document of a configuration, and finds a port that it uses twice', (t) => {
+  const { settings } = withConfigFile(t, 'listen-metrics-urls: http://127.0.0.1:2379\n---\n');
+  assert.deepEqual(launchErrorsOf(settings), [
+    'listen-client-urls and listen-metrics-urls both have 127.0.0.1:2379',
+  ]);
 });

@@ -1,6 +1,15 @@
 /** Causes each fault in a cluster of real etcd. `doctor` must name it first, and its commands must repair the cluster. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { podManifest } from '../support/host-trees.ts';
@@ -380,6 +389,9 @@ test(
     assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
     await a.issue('server', { names: ['127.0.0.1', 'localhost'] });
     await assertNoAlarm(a);
+    const path = '/etc/kubernetes/manifests/kube-apiserver.yaml';
+    a.write(path, readFileSync(a.path(path), 'utf8').replace(/localhost:\d+/, 'localhost:1'));
+    assert.deepEqual((await examine(a)).causes, ['client-url']);
   },
 );
 

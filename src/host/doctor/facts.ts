@@ -2,7 +2,7 @@
  * Gathers the facts about a host once. Requests run in parallel, and only an answer leads to further requests, so
  * silent peers cost one timeout. Nothing is written or locked.
  */
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
@@ -15,6 +15,7 @@ import { clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certi
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
+import { PKI } from '../readers/static-pod.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { type MachineFacts, readHostVersion, readMachine, readRunningHost } from './machine.ts';
 import {
@@ -65,6 +66,8 @@ export interface HostFacts {
   nowMs: number;
   version: MinorVersion | undefined;
   pairs: PairFile[];
+  /** Whether kubeadm can issue certificates here. */
+  hasCaKey: boolean;
   denials: Denial[];
   missingFiles: string[];
   /** The same for the running process, which ignores later edits of its settings and CA files. */
@@ -180,6 +183,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const times = readFileTimes(host);
   const sibling = times.newerSibling && join(times.newerSibling, MEMBER_DIRECTORY);
   const local = {
+    hasCaKey: existsSync(host.root.resolve(`${PKI}/ca.key`)),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
     loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),

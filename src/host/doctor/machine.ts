@@ -23,6 +23,7 @@ import {
   type TcpSocket,
 } from '../processes.ts';
 import { readMemberProcess } from '../readers/process.ts';
+import { apiServerOf } from '../readers/static-pod.ts';
 import { Root } from '../root.ts';
 import { settingList, settingText } from '../settings/launch.ts';
 
@@ -65,6 +66,8 @@ export interface MachineFacts {
   addresses: string[];
   /** The endpoints of the API server that lead to a client port of this etcd. */
   clientUrls: string[];
+  /** Its endpoints on this machine at which nothing listens with their scheme, and whether it has no others. */
+  deadClientUrls: { urls: string[]; areAll: boolean };
   /** The files of the data that `pid` has open, and that its settings no longer lead to. */
   detached: DetachedFile[];
   /** Guessed peer URLs of the processes that are connected to the peer port. */
@@ -117,6 +120,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   // An etcd in a crash loop can have ended meanwhile.
   const isStillLocked =
     locker !== undefined && lockHolderIn(readProcessFile('/proc/locks') ?? '', database!) === locker;
+  const running = (pid === undefined ? undefined : readRunningHost(pid)) ?? host;
   const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
     list.map(({ address }) => address),
   );
@@ -128,20 +132,31 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     lockHolder: !isStillLocked || (pid !== undefined && lockPid === pid) ? undefined : holderOf(lockPid),
     unboundUrls: urls.filter((_, at) => !isBound[at]),
     addresses,
-    clientUrls: localClientUrls(host, addresses),
-    detached: pid === undefined ? [] : findDetached(pid, readRunningHost(pid) ?? host),
+    ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),
+    detached: pid === undefined ? [] : findDetached(pid, running),
     callerUrls: callersOf(host, { sockets, owners }),
   };
 }
 
-function localClientUrls({ clients, settings }: Host, addresses: readonly string[]): string[] {
-  const listened = settingList(settings, 'listen-client-urls').map(tcpEndOf);
-  return clients
-    .flatMap(({ urls = [] }) => urls)
-    .filter((url) => {
-      const end = URL.canParse(url) ? tcpEndOf(url) : undefined;
-      return end && addresses.includes(end.host) && listened.some((one) => overlaps(end, one));
-    });
+function sortClientUrls(
+  { root, settings }: Host,
+  { addresses, sockets }: { addresses: readonly string[]; sockets: readonly TcpSocket[] },
+): Pick<MachineFacts, 'clientUrls' | 'deadClientUrls'> {
+  const all = apiServerOf(root)?.servers ?? [];
+  const local = all.filter(
+    (url) => /^https?:/.test(url) && URL.canParse(url) && addresses.includes(tcpEndOf(url)?.host ?? ''),
+  );
+  const listenersOf = (url: string): string[] =>
+    settingList(settings, 'listen-client-urls').filter((one) => overlaps(tcpEndOf(url)!, tcpEndOf(one)));
+  const isDead = (url: string): boolean =>
+    listenersOf(url).length > 0
+      ? listenersOf(url).every((one) => addressOf(one).isSecure !== addressOf(url).isSecure)
+      : !sockets.some(({ isListening, local: end }) => isListening && overlaps(end, tcpEndOf(url)));
+  const urls = local.filter(isDead);
+  return {
+    clientUrls: local.filter((url) => listenersOf(url).length > 0),
+    deadClientUrls: { urls, areAll: urls.length === all.length },
+  };
 }
 
 /** etcd keeps its database and its last WAL segments open, and serves from them whatever happens to their paths. */
@@ -157,7 +172,10 @@ function findDetached(pid: number, host: Host): DetachedFile[] {
   ] as const;
   return parts.flatMap(([part, pattern, expectedPath]) => {
     const files = open.filter(({ name }) => pattern.test(name));
-    const isAttached = files.some(({ link, name }) => isSameFile(link, expectedPath(name)));
+    // The process can have mounts of its own.
+    const isAttached = files.some(({ link, name }) =>
+      ['', `/proc/${pid}/root`].some((root) => isSameFile(link, root + expectedPath(name))),
+    );
     const last = files.at(-1);
     return last && !isAttached ? { part, link: last.link, path: last.isDeleted ? undefined : last.name } : [];
   });

@@ -163,7 +163,7 @@ export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
   ];
 }
 
-function createSteps({ uncreatable, host: { account } }: HostFacts): RemedyStep[] {
+export function createSteps({ uncreatable, host: { account } }: HostFacts): RemedyStep[] {
   if (uncreatable.length === 0) return [];
   const paths = uncreatable.map(pathArgument).join(' ');
   const command = `install -d -m 700 -o ${account!.uid} -g ${account!.gids[0]} ${paths}`;

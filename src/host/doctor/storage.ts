@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isDirectory, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
+import { parseSegmentName } from '../../format/wal/name.ts';
 import { listensWithTls, type PairFile } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn, settingPath } from '../host.ts';
 import type { Account } from '../root.ts';
@@ -85,10 +86,11 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
 
 /** Returns the directories of the data that are absent, and that etcd's user may not create. */
 export function findUncreatable(host: Host): string[] {
-  const { account, view } = host;
+  const { account, view, stateDirectory } = host;
   if (!account || account.uid === 0 || view.mounts.length > 0) return [];
   return [dataDirOf(host), settingPath(host, 'wal-dir')].flatMap((path) => {
     if (path === undefined || accessError(path, constants.F_OK) !== 'ENOENT') return [];
+    if (stateDirectory !== undefined && `${path}/`.startsWith(`${stateDirectory}/`)) return [];
     const parent = nearestExisting(path);
     return isGranted(statSync(parent), account, 'w') || isGrantedByAcl(parent, account, 'w') ? [] : path;
   });
@@ -110,7 +112,7 @@ export function findMissingFiles(host: Host): string[] {
 function segmentsIn(walDir: string): string[] {
   const names =
     isDirectory(walDir) && accessError(walDir, constants.R_OK) === undefined ? listNames(walDir) : [];
-  return names.filter((name) => name.endsWith('.wal')).map((name) => join(walDir, name));
+  return names.filter((name) => parseSegmentName(name)).map((name) => join(walDir, name));
 }
 
 function isGranted({ uid, gid, mode }: Stats, account: Account, permission: Permission): boolean {

@@ -4,8 +4,8 @@ import { isDirectory } from '../../bytes/disk/directory.ts';
 import { type Host, localPathIn } from '../host.ts';
 import { hasMemberOpen, listPids, readProcessFile, readProcessLink } from '../processes.ts';
 import { Root } from '../root.ts';
-import { readLaunch } from '../settings/launch.ts';
-import { isEtcdProgram, startsMember } from './unit.ts';
+import { readLaunch, startsMember } from '../settings/launch.ts';
+import { isEtcdProgram } from './unit.ts';
 
 /** Returns the running members. */
 export function readProcesses(root: Root): Host[] {

@@ -5,7 +5,7 @@ import { basename, join, posix } from 'node:path';
 import { isFile, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
-import { parseYaml } from '../../format/yaml.ts';
+import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
@@ -18,14 +18,15 @@ import {
   type Service,
 } from '../host.ts';
 import type { Root } from '../root.ts';
-import { type Launch, readLaunch, settingList } from '../settings/launch.ts';
+import { type Launch, readLaunch, settingList, settingText, startsMember } from '../settings/launch.ts';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
 const MANIFEST = `${MANIFESTS}/etcd.yaml`;
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
-const PKI = '/etc/kubernetes/pki/etcd';
+export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
 const STOP_DIRECTORIES = ['/etc/kubernetes', MANIFESTS, '/etc/kubernetes/tmp', '/root', '/tmp'];
+const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
 
 interface SecurityContext {
@@ -47,6 +48,7 @@ interface Container {
 
 interface Pod {
   kind?: string;
+  metadata?: { name?: string };
   spec?: {
     containers?: Container[];
     volumes?: Array<{ name: string; hostPath?: { path: string } }>;
@@ -55,21 +57,21 @@ interface Pod {
 }
 
 /** The container of one program in a manifest. */
-export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version' | 'unresolved'> {
+export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version' | 'release' | 'unresolved'> {
   launch: Launch;
+  podName: string | undefined;
 }
-
-/** The kubelet reads only the first document of a file. */
-const firstDocumentOf = (text: string): string =>
-  /^[^]*?^ *[^\s#%-][^]*?(?=^---(?:\s|$))/m.exec(text)?.[0] ?? text;
 
 /** Returns the container that runs `program`, or the reason why the text has none. The reason quotes no argument. */
 export function readPodProgram(text: string, program: string, root: Root): PodProgram | string {
   try {
     const pod = parseYaml(firstDocumentOf(text), { uniqueKeys: false, logLevel: 'error' }) as Pod | null;
-    const runs = ({ command = [], name }: Container): boolean =>
-      basename(command[0] ?? name ?? '') === program;
-    const container = pod?.kind === 'Pod' ? pod.spec?.containers?.find(runs) : undefined;
+    const runs = ({ command = [], args = [], name }: Container): boolean =>
+      basename(command[0] ?? name ?? '') === program && startsMember([...command.slice(1), ...args]);
+    const wraps = ({ command: [first = ''] = [], name }: Container): boolean =>
+      name === program && WRAPPERS.includes(basename(first));
+    const containers = (pod?.kind === 'Pod' && pod.spec?.containers) || [];
+    const container = containers.find(runs) ?? containers.find(wraps);
     if (!container) return `it has no pod with a container that runs ${program}`;
     const words = [...(container.command?.slice(1) ?? []), ...(container.args ?? [])];
     if (words.some((word) => typeof word !== 'string')) return 'an argument of its container is not a text';
@@ -83,7 +85,7 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
   }
 }
 
-function programOf({ spec }: Pod, container: Container, root: Root): PodProgram {
+function programOf({ spec, metadata }: Pod, container: Container, root: Root): PodProgram {
   const { command = [], args = [], env = [], volumeMounts = [], image = '' } = container;
   const environment = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
   const expand = (word: string): string =>
@@ -105,12 +107,18 @@ function programOf({ spec }: Pod, container: Container, root: Root): PodProgram 
   } = { ...spec!.securityContext, ...container.securityContext };
   const texts = [...command, ...args, ...Object.values(environment)].join(' ');
   const isUsed = (name: string): boolean => name.startsWith('ETCD_') || texts.includes(`$(${name})`);
+  const release = /:v?(\d+\.\d+\.\d+)[^/]*$/.exec(image)?.[1];
+  const variable = env.find(({ name, valueFrom }) => valueFrom && isUsed(name));
   return {
-    unresolved: env.find(({ name, valueFrom }) => valueFrom && isUsed(name))?.name,
+    podName: metadata?.name,
+    unresolved: WRAPPERS.includes(basename(command[0] ?? ''))
+      ? `starts etcd through ${basename(command[0]!)}`
+      : variable && `takes ${variable.name} from the kubelet`,
     launch: { args: [...command.slice(1), ...args].map(expand), environment },
     view: { root, workingDirectory: container.workingDir ?? '/', mounts },
     account: { uid: runAsUser, gids: [runAsGroup, ...supplementalGroups] },
-    version: parseVersion(/:v?(\d+\.\d+\.\d+)[^/]*$/.exec(image)?.[1] ?? ''),
+    version: parseVersion(release ?? ''),
+    release,
   };
 }
 
@@ -124,13 +132,22 @@ function manifestsIn(root: Root, directory: string, isWanted: (name: string) => 
     .filter((path) => typeof readPodProgram(root.read(path) ?? '', 'etcd', root) !== 'string');
 }
 
-/** Returns the static pod that the kubelet runs or cannot read, if there is one. */
-export function readStaticPod(root: Root): Host[] {
+/** Returns the static pods that the kubelet runs or cannot read. */
+export function readStaticPods(root: Root): Host[] {
   const loaded = manifestsIn(root, MANIFESTS, (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST);
   if (loaded.length <= 1 || (!loaded.includes(MANIFEST) && root.read(MANIFEST) !== undefined)) {
     const path = root.read(MANIFEST) === undefined ? loaded[0] : MANIFEST;
     return path === undefined ? [] : [hostAt(root, path, undefined)];
   }
+  // Pods that share neither their name, their peer port nor their data are separate installations.
+  const marksOf = (path: string): string[] => {
+    const host = hostAt(root, path, undefined);
+    const { podName } = readPodProgram(root.read(path)!, 'etcd', root) as PodProgram;
+    const port = URL.parse(settingText(host.settings, 'listen-peer-urls').split(',')[0]!)?.port;
+    return [`name ${podName}`, `port ${port}`, dataDirOf(host)];
+  };
+  const marks = loaded.flatMap(marksOf);
+  if (new Set(marks).size === marks.length) return loaded.map((path) => hostAt(root, path, undefined));
   // The manifest whose data is in use is the current one, whatever its name.
   const databaseOf = (path: string): string =>
     memberDatabaseOf(`${dataDirOf(hostAt(root, path, undefined))}/member`);
@@ -194,6 +211,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     view = bareView,
     version,
     account,
+    release,
     unresolved,
   } = isInvalid ? {} : read;
   const operator = {
@@ -209,6 +227,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     view,
     version,
     account,
+    release,
     unresolved,
     clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
     service: undefined,
@@ -253,6 +272,6 @@ export function apiServerOf(root: Root): { servers: string[]; clients: ClientFil
   const servers = flag('etcd-servers')?.split(',') ?? [];
   return {
     servers,
-    clients: certFile && keyFile ? [{ isApiServer: true, urls: servers, caFile, certFile, keyFile }] : [],
+    clients: certFile && keyFile ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
   };
 }

@@ -3,9 +3,9 @@ import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { argument } from '../../bytes/text/shell.ts';
-import { type Host, localPathIn, type Service } from '../host.ts';
+import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
 import type { Root } from '../root.ts';
-import { readLaunch } from '../settings/launch.ts';
+import { readLaunch, startsMember } from '../settings/launch.ts';
 import { apiServerOf } from './static-pod.ts';
 
 /** In the order of their precedence. */
@@ -20,10 +20,6 @@ const ASSIGNMENT = /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*("(?:[^"\\]|\\.)*"|'[^']*'
 /** Returns whether a word names the program etcd, as in `/opt/bin/etcd-3.6`. */
 export const isEtcdProgram = (word: string): boolean => /^etcd(?:-v?[\d.]+)?$/.test(basename(word));
 
-/** Returns whether the arguments start a member, and not a proxy. */
-export const startsMember = (args: readonly string[]): boolean =>
-  !['gateway', 'grpc-proxy'].includes(args[0] ?? '');
-
 /** Returns the units that start a member, and whether each is enabled. */
 export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
   const names = DIRECTORIES.flatMap((directory) => root.list(directory)).filter((name) =>
@@ -34,14 +30,15 @@ export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
     .list(own)
     .filter((name) => name.endsWith('.wants'))
     .flatMap((name) => root.list(`${own}/${name}`));
-  const hosts = [...new Set(names)]
+  const instances = wanted.filter((name) => /^etcd[^@]*@.+\.service$/.test(name));
+  const hosts = [...new Set([...names, ...instances])]
     .sort((a, b) => a.length - b.length)
     .flatMap((name) => {
       const host = readUnit(root, name);
       return host ? { ...host, isEnabled: wanted.includes(name) } : [];
     });
   // An alias is a link to its unit.
-  const idOf = ({ source }: Host): string => root.read(source) ?? '';
+  const idOf = (host: Host): string => `${root.read(host.source)} ${dataDirOf(host)}`;
   return hosts.filter((host, at) => hosts.findIndex((other) => idOf(other) === idOf(host)) === at);
 }
 
@@ -78,7 +75,12 @@ function readUnit(root: Root, name: string): Host | undefined {
   const [program, ...args] = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
   if (program === undefined || !startsMember(args)) return undefined;
 
-  const view = { root, workingDirectory: last('WorkingDirectory')?.replace(/^-/, '') ?? '/', mounts: [] };
+  const binds = (directives.get('BindPaths') ?? []).flatMap(wordsOf).map((word) => {
+    const [outside = '', inside = outside] = word.replace(/^-/, '').split(':');
+    return { inside, outside };
+  });
+  const mounts = binds.length > 0 ? [{ inside: '/', outside: '/' }, ...binds] : [];
+  const view = { root, workingDirectory: last('WorkingDirectory')?.replace(/^-/, '') ?? '/', mounts };
   const settings = readLaunch({ args, environment }, (file) => localPathIn(view, file));
   const [caFile, certFile, keyFile] = ['CACERT', 'CERT', 'KEY']
     .map((part) => environment[`ETCDCTL_${part}`])
@@ -93,6 +95,7 @@ function readUnit(root: Root, name: string): Host | undefined {
     settings: { ...settings, errors: [...errors, ...settings.errors] },
     view,
     version: { program },
+    unresolved: (last('RootDirectory') ?? last('RootImage')) && 'gives etcd a root of its own',
     account:
       last('User') === undefined || bypassesModes
         ? undefined
@@ -126,23 +129,32 @@ function filesOf(root: Root, name: string): string[] {
     );
     return directory && root.resolve(`${directory}/${file}`);
   };
-  const unit = first(name);
+  const template = name.replace(/@.+\./, '@.');
+  const unit = first(name) ?? first(template);
   if (unit === undefined || !isFile(unit)) return [];
-  const dropIns = new Set(DIRECTORIES.flatMap((directory) => root.list(`${directory}/${name}.d`)));
+  const dropIns = new Set(
+    DIRECTORIES.flatMap((directory) => [name, template].flatMap((one) => root.list(`${directory}/${one}.d`))),
+  );
   const sorted = [...dropIns].filter((file) => file.endsWith('.conf')).sort();
-  return [unit, ...sorted.map((file) => first(file, `${name}.d`)!).filter(isFile)];
+  return [
+    unit,
+    ...sorted.map((file) => first(file, `${name}.d`) ?? first(file, `${template}.d`)!).filter(isFile),
+  ];
 }
 
 /** Returns the values of each directive in the section `Service`. An empty value drops the earlier ones. */
 function directivesOf(root: Root, name: string, paths: readonly string[]): Map<string, string[]> {
   const stem = name.replace(/\.service$/, '');
+  const [prefix = stem, instance = ''] = stem.split('@');
   const host = (root.path === '/' ? undefined : root.read('/etc/hostname')?.trim()) ?? hostname();
   const specifiers: Record<string, string> = {
     H: host,
     l: host.split('.')[0]!,
     n: name,
     N: stem,
-    p: stem,
+    p: prefix,
+    i: instance,
+    I: instance.replaceAll('-', '/'),
     S: '/var/lib',
     E: '/etc',
     '%': '%',

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { UsageError } from '../../errors.ts';
-import { parseYaml } from '../../format/yaml.ts';
+import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
 import { isServeFlag, OWN_FLAGS, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 
 /** A value and its origin for messages: `--name`, `ETCD_NAME` or `name in etcd.yml`. */
@@ -94,7 +94,7 @@ export function readConfigFileLeniently(file: string): Omit<Reading, 'file'> {
 function parseFile(file: string): unknown {
   try {
     // etcd reads YAML 1.1, in which `yes` and `on` mean true. The last of two equal keys wins.
-    return parseYaml(readFileSync(file, 'utf8'), { version: '1.1', uniqueKeys: false });
+    return parseYaml(firstDocumentOf(readFileSync(file, 'utf8')), { version: '1.1', uniqueKeys: false });
   } catch (cause) {
     throw new UsageError('usage', `cannot read the configuration file: ${(cause as Error).message}`, {
       where: { file },

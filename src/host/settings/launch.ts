@@ -44,6 +44,10 @@ export function parseGoBoolean(text: string): boolean | undefined {
   return TRUE_WORDS.includes(text) || (FALSE_WORDS.includes(text) ? false : undefined);
 }
 
+/** Returns whether the arguments start a member, and not a proxy. */
+export const startsMember = (args: readonly string[]): boolean =>
+  !['gateway', 'grpc-proxy'].includes(args[0] ?? '');
+
 /** `resolve` maps the path of a configuration file to this machine. Throws `io.` errors if that file is unreadable here. */
 export function readLaunch({ args, environment }: Launch, resolve: (path: string) => string): EtcdSettings {
   const errors: string[] = [];
@@ -91,6 +95,7 @@ function parseFlags(args: readonly string[], errors: string[]): Map<string, stri
   const rest = [...args];
   let previous = 'the name of the program';
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    if (word === '--' && rest.length === 0) break;
     const [, name, value] = /^--?([\w.][\w.-]*)(?:=(.*))?$/s.exec(word) ?? [];
     if (name === undefined) {
       const isBoolean = parseGoBoolean(word) !== undefined;

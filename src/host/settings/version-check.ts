@@ -10,7 +10,7 @@ import { isSupportedVersion, SUPPORTED_VERSIONS, type Version } from '../../stor
 import { readConfigFileLeniently, type Setting } from './config-file.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
-import { type EtcdSettings, parseGoBoolean } from './launch.ts';
+import { type EtcdSettings, isSwitchedOn, parseGoBoolean, settingList } from './launch.ts';
 
 export interface ConfigVerdict {
   findings: Finding[];
@@ -96,6 +96,7 @@ export function launchErrorsOf(
     Number(values.get('heartbeat-interval')?.text ?? 100),
     Number(values.get('election-timeout')?.text ?? 1000),
   ];
+  invalid.push(...doubledPorts(settings));
   if (heartbeatMs === 0) invalid.push('heartbeat-interval must be above 0');
   if (5 * heartbeatMs > electionMs || electionMs > 50_000)
     invalid.push('election-timeout must be from five times heartbeat-interval to 50000');
@@ -107,6 +108,22 @@ export function launchErrorsOf(
     ...invalid,
     ...(isUnadvertised ? [`${listens.origin} needs --advertise-client-urls`] : []),
   ];
+}
+
+/** Returns a sentence for each address that two kinds of listener want. */
+function doubledPorts(settings: EtcdSettings): string[] {
+  if (isSwitchedOn(settings, 'socket-reuse-port')) return [];
+  const names = ['listen-peer-urls', 'listen-client-urls', 'listen-metrics-urls'] as const;
+  const ends = names.flatMap((name) =>
+    settingList(settings, name).flatMap((url) => {
+      const end = /^https?:\/\/([^/@]+:[1-9]\d*)$/.exec(url)?.[1];
+      return end === undefined ? [] : { name, end: end.replace('localhost', '127.0.0.1') };
+    }),
+  );
+  return ends.flatMap(({ name, end }, at) => {
+    const other = ends.slice(0, at).find((one) => one.end === end && one.name !== name);
+    return other ? `${other.name} and ${name} both have ${end}` : [];
+  });
 }
 
 /** The settings that accept only a few words. */

@@ -64,11 +64,12 @@ async function run(call: UpgradeCall): Promise<ExitStatus> {
   const to = flags['target-version']!;
   const { readUpgradeSubject } = await import('../../../host/upgrade-subject.ts');
   const asked = { ...hostOptionsOf(call), path: call.operands[0], configFile: flags['config-file'], to };
-  const { path, walDir, source, config = NO_FILE } = readUpgradeSubject(asked);
+  const { path, walDir, source, release, config = NO_FILE } = readUpgradeSubject(asked);
   const context = await call.context();
   if (source !== undefined) context.notice?.(`using the settings in ${source}`);
   const options = {
     to,
+    release,
     walDir: flags['wal-dir'] ?? walDir,
     quotaBytes: flags['quota-backend-bytes'] ?? config.quotaBytes ?? 0,
     learnersMax: flags['max-learners'] ?? config.learnersMax ?? 1,

@@ -311,7 +311,15 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
 }
 
 export const checkQuotaAlarm: HostCheck = (facts) => {
-  if (!hasAlarm(facts, 'nospace')) return undefined;
+  const { sizeBytes, quotaBytes, line } = usageOf(facts);
+  if (!hasAlarm(facts, 'nospace'))
+    return facts.own.metrics && quotaBytes > 0 && sizeBytes >= quotaBytes
+      ? {
+          summary: 'the database exceeds its quota, so the next write raises NOSPACE',
+          proof: [line],
+          steps: shrinkSteps(facts),
+        }
+      : undefined;
   const disarm = facts.own.metrics?.hasLeader
     ? [
         step(
@@ -322,7 +330,7 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
     : [];
   return {
     summary: 'the alarm NOSPACE is active, so the cluster rejects writes',
-    proof: ['a member has reached its quota', usageOf(facts).line],
+    proof: ['a member has reached its quota', line],
     steps: [...shrinkSteps(facts), ...disarm],
     avoid: 'Do not only clear the alarm: the next write raises it again.',
     isWarning: !facts.isRunning,

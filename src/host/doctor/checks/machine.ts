@@ -4,10 +4,10 @@ import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
-import { knownMembersOf } from '../cluster.ts';
+import { clustersOf, knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Holder } from '../machine.ts';
-import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import { createSteps, type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -25,6 +25,20 @@ export const withoutMachine = ({ host }: HostFacts): CheckResult =>
 
 export const checkPermissions: HostCheck = (facts) => {
   const { host, denials } = facts;
+  // With peers, the remedy for the lost data creates the directory.
+  if (denials.length === 0 && facts.uncreatable.length > 0 && clustersOf(facts).length === 0)
+    return {
+      summary: 'the user of etcd may not create its directory',
+      proof: facts.uncreatable.map(
+        (path) => `${path} does not exist, and user ${host.account!.uid} cannot write to its parent`,
+      ),
+      steps: [
+        step(`If the data lies elsewhere or on a disk that is not mounted, correct that instead.`),
+        ...createSteps(facts),
+        ...restartSteps(facts),
+      ],
+      avoid: 'Do not make the parent directory writable for all users.',
+    };
   if (denials.length === 0)
     return facts.data.accessError === undefined
       ? undefined

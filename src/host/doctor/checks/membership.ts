@@ -419,13 +419,25 @@ export const checkPeers: HostCheck = (facts) => {
   };
 };
 
-export const checkClientUrls: HostCheck = ({ own, host, pairs }) => {
+export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
+  if (!own.health?.isHealthy) return undefined;
+  const { urls = [], areAll } = machine?.deadClientUrls ?? {};
+  const unused = urls.length > 0 && {
+    summary: 'the API server calls a URL on which etcd does not listen',
+    proof: [
+      `kube-apiserver.yaml has ${urls.join(', ')} in --etcd-servers`,
+      `etcd listens on ${settingText(host.settings, 'listen-client-urls')}`,
+    ],
+    steps: [step(`Correct listen-client-urls in ${settingsPlace(host)}, or --etcd-servers.`)],
+    isWarning: !areAll,
+  };
+  if (unused && areAll) return unused;
   // Without a client's pair, a rejection says nothing about the real clients.
   const hasClientPair = pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
-  if (!own.health?.isHealthy) return undefined;
   const failures = (own.clientFailures ?? []).filter(
     ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
   );
+  if (unused && failures.length === 0) return unused;
   const [rejection] = own.clientFailures ?? [];
   if (failures.length === 0)
     return (

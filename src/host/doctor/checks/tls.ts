@@ -98,13 +98,22 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
       ? `kubeadm certs renew ${names[at]}`
       : [
           `for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
-          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts)}`,
+          // A running etcd needs the old pair back if kubeadm fails.
+          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts)} || { for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do mv "$file.old" "$file"; done; false; }`,
         ],
   );
   const api = unique.some(({ role }) => role === 'API server')
     ? [step('If the API server still fails, restart it.')]
     : [];
+  const external = facts.hasCaKey
+    ? []
+    : [
+        step(
+          'This host lacks pki/etcd/ca.key, which kubeadm needs. If the CA is external, issue the files there instead.',
+        ),
+      ];
   return [
+    ...external,
     step('Issue the certificates again. A running etcd loads them by itself', ...commands),
     ...restart,
     ...api,

@@ -32,6 +32,8 @@ export interface UpgradeCheckOptions {
   quotaBytes: number;
   /** The server's `--max-learners`. */
   learnersMax: number;
+  /** The release that the member runs, such as `3.6.5`, if it is known. */
+  release?: string | undefined;
 }
 
 /** The result of `upgrade check`. */
@@ -78,7 +80,7 @@ const levelObstacle = (path: string): Finding => ({
 
 async function checkOpened(
   opened: OpenedInput,
-  { to, walDir, quotaBytes: quota, learnersMax }: UpgradeCheckOptions,
+  { to, walDir, quotaBytes: quota, learnersMax, release }: UpgradeCheckOptions,
 ): Promise<UpgradeReport> {
   const { name: path, context } = opened;
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
@@ -114,7 +116,7 @@ async function checkOpened(
     ...judgeFiles(read, situation, learnersMax),
     ...lasting,
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
-    ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount }, ask) : []),
+    ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount, release }, ask) : []),
   ];
   return {
     path,

@@ -38,7 +38,12 @@ export function pathBetween(from: Version, to: Version): Version[] {
 
 /** Returns findings about the upgrade path. `ask` builds the check command for another target version. */
 export function judgeOrder(
-  { from, to, memberCount }: { from: Version; to: Version; memberCount: number },
+  {
+    from,
+    to,
+    memberCount,
+    release,
+  }: { from: Version; to: Version; memberCount: number; release?: string | undefined },
   ask: (to: Version) => string,
 ): Finding[] {
   const path = pathBetween(from, to);
@@ -57,7 +62,17 @@ export function judgeOrder(
   }
   const next = isUpgrade ? path[1]! : undefined;
   const patch = next && UPGRADE_RULES[next].patchBefore;
-  if (patch !== undefined) {
+  const patchOf = (text: string): number => Number(text.split('.')[2]);
+  if (patch !== undefined && release?.startsWith(`${from}.`) && patchOf(release) < patchOf(patch)) {
+    findings.push({
+      code: 'upgrade.patch',
+      // The rule protects a cluster in which both versions run.
+      severity: memberCount > 1 ? 'fatal' : 'note',
+      where: {},
+      message: `this host runs etcd ${release}, but a rolling upgrade to ${next} requires ${patch} or later`,
+      hint: `upgrade every member to ${patch} or later first`,
+    });
+  } else if (patch !== undefined) {
     findings.push({
       code: 'upgrade.patch',
       severity: 'note',

@@ -25,3 +25,9 @@ test('treats a skipped version in a downgrade as a note', () => {
   assert.deepEqual(judge('3.7', '3.6', 3), []);
   assert.deepEqual(judge('3.6', '3.6', 3), []);
 });
+
+test('rejects a rolling upgrade from a patch release that is known to be too old', () => {
+  const severityOf = (release: string): string =>
+    judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, String)[0]!.severity;
+  assert.deepEqual(['3.6.5', '3.6.11', '3.7.0'].map(severityOf), ['fatal', 'note', 'note']);
+});
