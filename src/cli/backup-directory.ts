@@ -1,8 +1,10 @@
 /** The answer of a command that reads one backup to a directory of backups. */
 import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
-import { listBackups, newestBackupOf } from '../input/backup-list.ts';
+import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
+import { doubtAboutNewest } from '../ops/backup/history.ts';
+import { FAILED_SUFFIX } from '../ops/backup/name.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 
@@ -25,8 +27,14 @@ export async function withNewestBackup(
     .map(({ name, value }) => argument(`${flagText(name)}=${name === 'user' ? value.split(':')[0] : value}`));
   const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
+  const isSuspect = FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
+  const doubt = isSuspect
+    ? `its newest file, ${newest.path}, is not a good backup`
+    : doubtAboutNewest(newest.path, backups);
   return new ToolError(error.code, message, {
-    hint: `unless the cluster had lost data by then, use the newest: ${command}`,
+    hint: doubt
+      ? `${doubt}; to list them: etcdkit verify ${pathArgument(directory)} --summary`
+      : `unless the cluster had lost data by then, use the newest: ${command}`,
     cause: error,
   });
 }

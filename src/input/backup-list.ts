@@ -345,7 +345,12 @@ function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated
 }
 
 function withNewest(list: BackupList, count: number): BackupList {
-  const older = new Set(byTime(list.backups).ordered.slice(0, -count));
+  // The folder itself is the input that `restore` reads.
+  const older = new Set(
+    byTime(list.backups)
+      .ordered.slice(0, -count)
+      .filter(({ path }) => path !== list.path),
+  );
   if (older.size === 0) return list;
   const reason = `${plural(older.size, 'backup')} before the newest ${count}`;
   return {
@@ -355,12 +360,14 @@ function withNewest(list: BackupList, count: number): BackupList {
   };
 }
 
+/** Returns false for a local file that does not begin like a database or an archive. */
+export const looksLikeBackup = ({ path, parts }: ListedBackup): boolean =>
+  parts !== undefined || isS3Url(path) || isBackup(path) || isArchive(path);
+
 /** Returns the newest backup. Returns undefined if no local file looks like a backup. */
 export function newestBackupOf({ backups }: BackupList): ListedBackup | undefined {
-  const isLikely = ({ path, parts }: ListedBackup): boolean =>
-    parts !== undefined || isS3Url(path) || isBackup(path) || isArchive(path);
   const { ordered, postdated } = byTime(backups);
-  return backups.some(isLikely) ? (ordered.at(-1) ?? postdated.at(-1)) : undefined;
+  return backups.some(looksLikeBackup) ? (ordered.at(-1) ?? postdated.at(-1)) : undefined;
 }
 
 /** Returns a backup whose time in the future makes the order unknown, if there is one. */

@@ -164,7 +164,12 @@ export class Contents {
     if (only !== undefined && more.length === 0 && !this.hasCertificates) return [this.#meantBy(only)];
     for (const meaning of ['database', 'packed'] as const) {
       const names = this.#namesOf(meaning);
-      if (names.length > 0) return names;
+      // Among several databases, no archive was opened, so its name decides.
+      const zipped =
+        meaning === 'database' && this.isAmbiguous
+          ? this.#namesOf('packed').filter((name) => isNamedAsBackup(`/${name}`))
+          : [];
+      if (names.length > 0) return [...names, ...zipped];
     }
     return [];
   }

@@ -131,9 +131,7 @@ async function originOfFolder(
   // A caller that passes the parts has listed the folder, and reports the other entries itself.
   for (const { name } of parts && !options.parts ? folder.entries : [])
     if (!parts!.some((part) => part.name.split('/')[0] === name) && !isUnrelatedToGardener(name))
-      context.notice?.(
-        `${childOf(folder.path, name)} is not read: it is not a full backup or a delta of gardener`,
-      );
+      noteUnread(childOf(folder.path, name), context);
   return { folder, parts };
 }
 
@@ -154,7 +152,18 @@ async function findParts(folder: Folder, context: Context): Promise<readonly Fol
   if (!folder.entries.some(({ name }) => isGardenerFolder(name))) return gardenerPartsOf(folder);
   const { backups, error } = await (await import('./backup-list.ts')).listBackups(folder.path, {}, context);
   if (error) throw error;
+  for (const { path } of backups)
+    if (
+      isGardenerFolder(basename(dirname(path))) &&
+      path !== folder.path &&
+      !parseGardenerName(basename(path))
+    )
+      noteUnread(path, context);
   return backups.find(({ path }) => path === folder.path)?.parts ?? gardenerPartsOf(folder);
+}
+
+function noteUnread(path: string, { notice }: Context): void {
+  notice?.(`${path} is not read: it is not a full backup or a delta of gardener`);
 }
 
 function assertNotDelta(operand: string, { isCommand }: InputOptions): void {

@@ -31,13 +31,12 @@ import { createFile, outputTo } from '../store/new-file.ts';
 import { type BackupDestination, openDestination } from './backup/destination.ts';
 import { findLastBreak, readHistoryMarks } from './backup/history.ts';
 import { chooseMembers, failureOfMember, type HealthyMember, withMember } from './backup/member.ts';
-import { type BackupName, formatBackupName, parseBackupName } from './backup/name.ts';
+import { type BackupName, FAILED_SUFFIX, formatBackupName, parseBackupName } from './backup/name.ts';
 import { packBackup } from './backup/packing.ts';
 import { streamBackup } from './snapshot/fetch.ts';
 
 /** No job runs this long, so an older part of a file is that of a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
-const FAILED_SUFFIX = /\.(?:damaged|unchecked|disputed)$/;
 
 export interface BackupOptions extends EndpointOptions {
   /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */

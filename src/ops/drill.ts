@@ -20,11 +20,11 @@ import {
   postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
-import { isNamedAsText } from '../input/layouts.ts';
+import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { streamSourceOf } from '../input/sources.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
-import { parseBackupName } from './backup/name.ts';
+import { doubtAboutNewest } from './backup/history.ts';
 import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
 import { freeUrls, startDrillServer } from './drill/server.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
@@ -185,19 +185,22 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
       },
     );
   const newest = list.isFolder ? (newestBackupOf(list) ?? list.backups.at(-1)) : undefined;
+  // `restore` reads only the files of gardener in such a folder.
+  if (
+    newest &&
+    !newest.parts &&
+    list.backups.some(({ parts }) => parts) &&
+    !parseGardenerName(basename(newest.path))
+  )
+    throw new ToolError('kind.several', `${operand} has the files of gardener, and also ${newest.path}`, {
+      hint: 'name that file, or leave it out with --exclude',
+    });
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
   if (list.isFolder && !newest) throw noBackupError(list);
   for (const { path, reason, isKnown } of list.skipped)
     if (!isKnown && !isNamedAsText(basename(path))) context.notice?.(`${path} is skipped: ${reason}`);
-  const own = newest && parseBackupName(basename(newest.path));
-  const higher = list.backups.findLast(({ path }) => {
-    const other = parseBackupName(basename(path));
-    return own && other?.clusterId === own.clusterId && other.revision > own.revision;
-  });
-  if (higher)
-    context.notice?.(
-      `Warning: the revision fell, as after a wipe or a restore: ${higher.path} has a higher one`,
-    );
+  const doubt = newest && doubtAboutNewest(newest.path, list.backups);
+  if (doubt) context.notice?.(`Warning: ${doubt}`);
   return newest ?? { path: operand };
 }

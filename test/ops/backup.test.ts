@@ -6,7 +6,7 @@ import { ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
 import { isNamedAsBackup } from '../../src/input/layouts.ts';
 import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
-import { findLastBreak } from '../../src/ops/backup/history.ts';
+import { doubtAboutNewest, findLastBreak } from '../../src/ops/backup/history.ts';
 import { type BackupName, formatBackupName } from '../../src/ops/backup/name.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
@@ -113,6 +113,12 @@ test('takes more revisions than raft entries for another history', () => {
     1000,
   );
   assert.equal(findLastBreak([at(0, 5, 9), at(1, 5, 8), at(2, 7, 11)]), undefined);
+});
+
+test('doubts the newest backup only if an older one is of another history', () => {
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1 }, false);
+  assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
+  assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n) }, { path }]), undefined);
 });
 
 test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {

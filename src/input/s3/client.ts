@@ -3,6 +3,7 @@
  * its messages and causes can hold tokens, or the password of a proxy.
  */
 import { readFileSync } from 'node:fs';
+import { validateHeaderValue } from 'node:http';
 import { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
 import { homedir } from 'node:os';
@@ -98,9 +99,11 @@ function handlerOf(
 ): RequestHandler {
   const handlers = new Map<string, RequestHandler>();
   const handle: RequestHandler['handle'] = async (
-    request: { protocol: string; hostname: string; port?: number },
+    request: { protocol: string; hostname: string; port?: number; headers: Record<string, string> },
     options,
   ) => {
+    // If Node rejects a header inside the SDK, a timer of the request keeps the process alive.
+    for (const [name, value] of Object.entries(request.headers)) validateHeaderValue(name, value);
     const { protocol, hostname, port } = request;
     const proxy = proxyFor(sdk, `${protocol}//${hostname}${port ? `:${port}` : ''}`);
     if (!handlers.has(proxy)) {

@@ -3,13 +3,14 @@
  * each revision takes a raft entry, records never change, and only a compaction removes them.
  */
 import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
 import { readMarks } from '../../store/mvcc/marks.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import type { BackupName } from './name.ts';
+import { type BackupName, parseBackupName } from './name.ts';
 
 /** Jobs that start within this time can get their backups in either order. */
 const CONCURRENT_MS = 1000;
@@ -59,4 +60,19 @@ export function findLastBreak<T extends BackupName>(
     history.push(after);
   }
   return found;
+}
+
+/** Returns a sentence if the names show that an older backup has data which the newest one lacks. */
+export function doubtAboutNewest(path: string, others: ReadonlyArray<{ path: string }>): string | undefined {
+  const newest = parseBackupName(basename(path));
+  const doubts = others.flatMap((other) => {
+    const name = parseBackupName(basename(other.path));
+    if (!newest || name?.clusterId !== newest.clusterId) return [];
+    const evidence =
+      name.revision > newest.revision
+        ? 'the revision fell'
+        : name.timeMs < newest.timeMs && evidenceOfBreak(name, newest);
+    return evidence ? `${evidence}, as after a wipe or a restore: ${other.path} may have more data` : [];
+  });
+  return doubts.at(-1);
 }

@@ -16,6 +16,8 @@ export interface BackupName {
 }
 
 export const NAME_START = 'etcd-';
+/** The end of the name of a backup that has not passed its checks. */
+export const FAILED_SUFFIX = /\.(?:damaged|unchecked|disputed)$/;
 const NAME =
   /^etcd-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([0-9a-f]{16})-r(\d+)(?:-i(\d+))?(?:-o(\d+)x([0-9a-f]+))?-[0-9a-f]{8}\.db\.gz(?:\.age)?$/;
 
