@@ -153,15 +153,17 @@ export function splitArguments(
     else if (word.startsWith('-') && word !== '-') splitShort(word, next, parts);
     else parts.words.push(word);
     const last = parts.flags.at(-1);
-    if (word.startsWith('--') && last && isSplitTime(last.name, `${last.value} ${argv[i]}`))
-      last.value += ` ${next()}`;
+    if (!word.startsWith('--') || !last) continue;
+    const count =
+      [2, 1].find((n) => isSplitTime(last.name, [last.value, ...argv.slice(i, i + n)].join(' '))) ?? 0;
+    last.value = [last.value, ...argv.slice(i, (i += count))].join(' ');
   }
   return parts;
 }
 
 /** Returns whether a time lacks its quotes, as in `--until 2026-03-02 09:00`. Its end would be taken for an operand. */
 const isSplitTime = (name: string, words: string): boolean =>
-  ['since', 'until'].includes(name) && /^(?:\d\w*[a-z] ago|\d{4}-\d\d-\d\d \d\d?:\d\d\S*)$/.test(words);
+  ['since', 'until'].includes(name) && /^(?:\d\w* ?[a-z]+ ago|\d{4}-\d\d-\d\d \d\d?:\d\d\S*)$/.test(words);
 
 function splitLong(word: string, next: () => string | undefined, parts: Parts): void {
   const equals = word.indexOf('=');

@@ -28,6 +28,7 @@ describe('readCommandLine', () => {
       await read('kv', 'ls', '--until=2026-03-02', '09:00', 'x'),
       'kv ls [--until=2026-03-02 09:00] [x]',
     );
+    assert.equal(await read('kv', 'ls', '--until', '9', 'min', 'ago', 'x'), 'kv ls [--until=9 min ago] [x]');
     assert.equal(await read('kv', 'ls', 'x', '--until', '12', 'ago'), 'kv ls [--until=12] [x ago]');
   });
 

@@ -223,19 +223,12 @@ function describeLayer({ layer, status, fatal, lossy, notes }: LayerReport): str
 }
 
 /** Returns the entry for `table` and `fields`. */
-export function verifyEntry({
-  path,
-  kind,
-  verdict,
-  damageCount,
-  totalBytes,
-  next,
-  cluster,
-}: VerifyReport): ReportEntry {
+export function verifyEntry(report: VerifyReport): ReportEntry {
+  const { path, kind, verdict, damageCount, totalBytes, next, cluster } = report;
   return [
     { field: 'Path', column: 'path', value: path },
     { field: 'Kind', column: 'kind', value: kind },
-    { field: 'Verdict', column: 'verdict', value: verdict },
+    { field: 'Verdict', column: 'verdict', value: verdict, cell: describeVerifyVerdict(report) },
     { field: 'Findings', column: 'findings', value: damageCount },
     { field: 'Bytes', column: 'bytes', value: totalBytes },
     ...(cluster ? [{ field: 'Cluster', column: 'cluster', value: describeCluster(cluster) }] : []),

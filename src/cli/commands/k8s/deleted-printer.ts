@@ -78,7 +78,9 @@ function rowsOf({ namespace = '<none>', objects }: Incident, isVerbose: boolean)
 export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: DeletedReport): string {
   if (!earlier) return '';
   const time = oldestMs === undefined ? '' : `, about ${secondText(oldestMs)}`;
-  const goal = earlier.isNeeded ? 'what it has dropped' : 'a namespace that was deleted earlier';
+  const goal = earlier.isNeeded
+    ? 'what it has dropped, or with its name another namespace'
+    : 'a namespace that was deleted earlier';
   const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
   const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. To rebuild ${goal}, add ${inputs}`;
   const [recover, extract] = earlier.commands;
@@ -118,10 +120,15 @@ function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean):
       (wait ? stepLines(wait) : '')
     );
   });
-  const recreated = incidents.flatMap(({ earlierCommand }) => earlierCommand ?? []);
-  const comparisons = (isVerbose ? recreated : recreated.slice(-1)).map((command) =>
-    stepLines('Some objects exist again, perhaps with other content. To write their old state', command),
-  );
+  const recreated = incidents.filter(({ earlierCommand }) => earlierCommand !== undefined);
+  const comparisons = recreated
+    .filter((one) => isVerbose || one.isWholeNamespace || one === recreated.at(-1))
+    .map(({ earlierCommand: command }) =>
+      stepLines(
+        'Some objects were created again, perhaps with other content. To write their old state',
+        command,
+      ),
+    );
   const hiddenCount = restorable.length - shown.length;
   const needsKeys = shown.some(
     ({ objects, command }) =>

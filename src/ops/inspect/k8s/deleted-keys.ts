@@ -13,11 +13,13 @@ export interface DeletedKey {
   later?: { entry: KeyEntry; bytes: Uint8Array };
   /** Whether the object exists at the newest revision, and is not being deleted. */
   existsAgain: boolean;
+  /** Whether it was created and deleted again after its first deletion. */
+  isRepeated?: boolean;
 }
 
 /**
  * Returns the deleted keys in `latin1`. A deletion begins with a tombstone, or with the write that sets
- * `deletionTimestamp`. The first deletion of a key counts. Memory grows with the deleted objects.
+ * `deletionTimestamp`. The last deletion of a key counts. Memory grows with the deleted objects.
  */
 export async function findDeletedKeys(state: State, pacer: Pacer): Promise<Map<string, DeletedKey>> {
   const scan = (take: TakeRecord): Promise<unknown> =>
@@ -30,7 +32,9 @@ export async function findDeletedKeys(state: State, pacer: Pacer): Promise<Map<s
     const value = row.subarray(record.valueStart, record.valueEnd);
     const isGoing = record.isTombstone || deletionTimeOf(decodeKubeValue(value).object) !== undefined;
     const known = deleted.get(key);
-    if (known) known.existsAgain = !isGoing;
+    if (known?.existsAgain && isGoing)
+      deleted.set(key, { revision: record.main, existsAgain: false, isRepeated: true });
+    else if (known) known.existsAgain = !isGoing;
     else if (isGoing) deleted.set(key, { revision: record.main, existsAgain: false });
   });
   await scan((record, { value: row }) => {

@@ -64,7 +64,7 @@ export interface Incident {
   isCompacted: boolean;
   /** The command that writes the manifests. Undefined if all are compacted, generated, or exist again. */
   command: string | undefined;
-  /** Set if objects exist again, perhaps with other content. It writes the state before the incident for a comparison. */
+  /** Set if objects were created again, perhaps with other content. It writes the state before the incident for a comparison. */
   earlierCommand?: string;
 }
 
@@ -103,13 +103,20 @@ export function findIncidents(
       clock[partitionPoint(clock, (one) => one.revision <= revision)];
     // A finalizer can delay the removal for hours after the request.
     const latestOf = ({ timeMs, isTimeExact, revision, endRevision }: DeletedObject): number | undefined =>
-      endRevision === undefined && isTimeExact ? timeMs : firstAfter(endRevision ?? revision)?.timeMs;
+      endRevision === undefined && isTimeExact
+        ? timeMs
+        : // The clocks of the nodes can be behind that of the API server.
+          Math.max(firstAfter(endRevision ?? revision)?.timeMs ?? Infinity, timeMs ?? 0);
     const isRecent = ({ objects: list }: Incident): boolean =>
       list.some((one) => (latestOf(one) ?? Infinity) >= (options.sinceMs ?? 0));
     const { compactRevision, isLive } = state;
     const input = `${pathArgument(state.path)}${context.inputFlags ?? ''}`;
+    const lastOfKey = new Map(found.map((one) => [one.key, one]));
+    const wasRecreated = (one: DeletedObject): boolean => one.existsAgain || lastOfKey.get(one.key) !== one;
     const incidents = groupIncidents(found).map((group): Incident => {
-      const needed = group.objects.filter(({ isGenerated, existsAgain }) => !isGenerated && !existsAgain);
+      const needed = group.objects.filter(
+        (one) => !one.isGenerated && !(group.isWholeNamespace ? one.existsAgain : wasRecreated(one)),
+      );
       const first = (group.isWholeNamespace ? undefined : needed[0]) ?? group.objects[0]!;
       // The objects of a namespace can be gone without a trace. A single one is stored until its removal.
       const isCompacted = needed.some(
@@ -118,7 +125,7 @@ export function findIncidents(
       const incident = { ...group, revision: Math.max(first.revision - 1, compactRevision), isCompacted };
       const isReadable = needed.some((one) => (one.endRevision ?? Infinity) > compactRevision);
       const recreated = group.objects.filter(
-        (one) => one.existsAgain && !one.isGenerated && one.revision > compactRevision,
+        (one) => wasRecreated(one) && !one.isGenerated && one.revision > compactRevision,
       );
       const before = recreated[0] && { ...group, objects: recreated, revision: recreated[0].revision - 1 };
       return {
@@ -129,7 +136,7 @@ export function findIncidents(
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
     const recent = incidents.filter(isRecent);
-    const compacted = recent.find(({ isCompacted }) => isCompacted);
+    const compacted = recent.findLast(({ isCompacted }) => isCompacted);
     const isBeyond = compactRevision > 0 && (options.sinceMs ?? 0) < (oldestMs ?? Infinity);
     return {
       path: state.path,

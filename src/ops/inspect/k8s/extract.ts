@@ -38,7 +38,7 @@ export interface ExtractReport {
   fileCount: number;
   /** Objects that were skipped on purpose, because they should not be applied. */
   leftOut: readonly LeftOut[];
-  /** Objects that were needed but could not be read in full. If there are any, the result is incomplete. */
+  /** Objects that were needed but could not be read in full. The result is incomplete if there are any, or if damage was reported. */
   unreadable: readonly Unreadable[];
   /** Fields omitted from the manifests because this build does not know them. */
   unknownFields: readonly string[];
@@ -102,7 +102,16 @@ async function writeManifests(
     staged,
     isApplyReady ? await readVolumes(objects, new Pacer({ signal })) : undefined,
   );
-  for await (const object of objects.chosen()) writer.add(object);
+  const repeated: string[] = [];
+  for await (const object of objects.chosen()) {
+    const countBefore = writer.fileCount;
+    writer.add(object);
+    if (writer.fileCount > countBefore && objects.wasDeletedAgain(object)) repeated.push(object.key);
+  }
+  if (repeated.length > 0)
+    notice?.(
+      `${repeated[0]}${repeated.length > 1 ? ` and ${repeated.length - 1} more` : ''}: deleted more than once, so the last version is written; without --deleted, it is that of revision ${state.revision}`,
+    );
   for (const object of objects.recreated) writer.leaveOut(object, 'it exists again');
   for (const name of writer.taken)
     notice?.(`another claim has the volume ${name} now, so the restored claim gets an empty one`);

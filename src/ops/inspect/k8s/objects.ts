@@ -252,6 +252,11 @@ export class KubeObjects {
     return this.#options.deleted !== undefined;
   }
 
+  /** Returns whether the object was deleted more than once after the revision. Only `isOnlyDeleted` finds that. */
+  wasDeletedAgain({ entry }: StoredObject): boolean {
+    return this.#options.deleted?.get(entry.key)?.isRepeated === true;
+  }
+
   /** Returns whether the namespace, kind and name of an object are selected. */
   isChosen(place: RegistryKey): boolean {
     const { namespace = place.namespace, withNamespace, name = place.name } = this.#options;

@@ -78,6 +78,28 @@ test('names a revision for an empty listing only if it has deleted objects', asy
   assert.equal(await lastRevisionOf([namespaceGone(2), mapAt(3, 'a', 0), mapDeletedAt(5, 'a')]), 4);
 });
 
+test('brings back the last version of an object that was deleted twice', async (t) => {
+  const versionAt = (main: number, v: string): Pair =>
+    objectAt(main, 'configmaps/shop/a', 'ConfigMap', { namespace: 'shop', labels: { v } });
+  const records = [
+    mapAt(2, 'b', 0),
+    versionAt(3, 'old'),
+    mapDeletedAt(4, 'b'),
+    mapDeletedAt(5, 'a'),
+    versionAt(6, 'current'),
+    mapDeletedAt(7, 'a'),
+  ];
+  const [incident] = await incidentsOf(t, records);
+  const cwd = scratch(t);
+  for (const command of [incident!.command!, incident!.earlierCommand!]) runPrinted(command, cwd);
+  const textIn = (name: string): string =>
+    readdirSync(join(cwd, name))
+      .map((file) => readFileSync(join(cwd, name, file), 'utf8'))
+      .join();
+  assert.match(textIn('shop-3'), /v: current/);
+  assert.match(textIn('shop-4-old'), /v: old/);
+});
+
 test('separates deletions that are minutes apart, and keeps one that may be after --since', async (t) => {
   const records = [
     mapAt(2, 'a', 0),
