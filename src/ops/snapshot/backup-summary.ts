@@ -12,7 +12,7 @@ import {
   type ListedBackup,
   type SkippedFile,
 } from '../../input/backup-list.ts';
-import { timeInName } from '../../input/layouts.ts';
+import { parseGardenerName, timeInName } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../backup/name.ts';
 
@@ -73,7 +73,9 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
     : (listed ?? {});
   // A copy or an upload gives a file a new time. The name from `backup` has the exact one.
-  const takenMs = parseBackupName(basename(path))?.timeMs ?? Infinity;
+  // So has that of an older full backup of gardener, which must not pass for the newest.
+  const parse = listed?.isSuperseded ? parseGardenerName : parseBackupName;
+  const takenMs = parse(basename(path))?.timeMs ?? Infinity;
   const state = stateOf(report, sizeBytes !== undefined);
   const finding = findings.find(countsAsDamage);
   const problem = finding
@@ -142,6 +144,7 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     isTooOld,
     isOldByName:
       !isTooOld &&
+      newest?.state !== 'missing' &&
       nowMs - timeInName(newest?.path ?? '', nowMs) > (maxAgeMs ?? Infinity) + ZONE_OFFSET_MS_MAX,
     postdated,
   };
