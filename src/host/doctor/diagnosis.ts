@@ -167,6 +167,8 @@ function runChecks(facts: HostFacts): Diagnosis {
 function isUnloaded(facts: HostFacts, id: string, check: HostCheck): boolean {
   const { loaded, own } = facts;
   if (!loaded || !own.health?.isHealthy || !(CERTIFICATES as readonly string[]).includes(id)) return false;
+  const hasApiServer = facts.pairs.some(({ role, pem }) => role === 'API server' && pem);
+  if (hasApiServer && own.clientFailures?.some(({ kind }) => kind === 'rejected')) return false;
   const result = check({ ...facts, ...loaded });
   return result === undefined || 'notChecked' in result;
 }

@@ -4,6 +4,7 @@
  */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
@@ -104,6 +105,8 @@ export interface HostFacts {
   /** The answers at the URLs under which the cluster knows this member. */
   registered: PeerAnswer[];
   runs: LoggedRun[];
+  /** Whether this process got so little CPU time that a timeout proves nothing about a member. */
+  wasStalled: boolean;
   /** Hashes at one revision, by member id. Absent if they were not compared. */
   hashes?: Map<bigint, RevisionHash>;
   /** A sentence for each peer that has another revision after the same entry, in two readings. */
@@ -205,6 +208,8 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     (machine.pid !== undefined || machine.portHolders.some(({ pid }) => pid === undefined));
   const ownPeer = mayRun ? askOwnPeerPort(host, access.peer) : undefined;
   const known = { host, data, ownUrls, storedUrls, callerUrls: machine?.callerUrls ?? [], ownPeer };
+  const delays = monitorEventLoopDelay();
+  delays.enable();
   const [version, runs, own, { peers, registered }] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
@@ -212,6 +217,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
   ]);
   const answers: HostFacts['own'] = { ...own, peer: await ownPeer };
+  delays.disable();
   const isIdentified =
     answers.metrics !== undefined && answers.metrics.id === (data.memberId ?? answers.metrics.id);
   const isRunning = machine?.pid !== undefined || isIdentified;
@@ -230,6 +236,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     peers,
     registered,
     runs,
+    wasStalled: delays.max / 1e6 > options.timeoutMs / 4,
   };
 }
 

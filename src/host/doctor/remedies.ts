@@ -188,6 +188,10 @@ export function strandedWalSteps({ strandedWalDir, host }: HostFacts): RemedySte
 
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */
 export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] {
+  if (facts.machine?.portHolders.some(({ isMember }) => isMember))
+    return [
+      step('Keep this member in the cluster: the etcd on its ports may be this member, with other files.'),
+    ];
   const namesake = cluster && urlOfNamesake(facts, cluster);
   if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
   const later = cluster && evidenceOfLaterWrites(facts, cluster);

@@ -26,7 +26,9 @@ export const withoutMachine = ({ host }: HostFacts): CheckResult =>
 export const checkPermissions: HostCheck = (facts) => {
   const { host, denials } = facts;
   // With peers, the remedy for the lost data creates the directory.
-  if (denials.length === 0 && facts.uncreatable.length > 0 && clustersOf(facts).length === 0)
+  const isAlone =
+    clustersOf(facts).length === 0 && !facts.machine?.portHolders.some(({ isMember }) => isMember);
+  if (denials.length === 0 && facts.uncreatable.length > 0 && isAlone)
     return {
       summary: 'the user of etcd may not create its directory',
       proof: facts.uncreatable.map(

@@ -381,6 +381,8 @@ export const checkQuorum: HostCheck = (facts) => {
   const absent = absenteesOf(facts).filter(({ member, isCertain }) => isCertain && !member.isLearner);
   if (voters.length - absent.length >= quorumOf(voters) || voters.length === 0 || facts.own.health?.isHealthy)
     return undefined;
+  if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
+    return notChecked('this host was too busy to wait for the answers; raise --timeout');
   // Another survivor can have writes that this member lacks.
   const cluster = ownClusterOf(facts);
   const survivors = cluster ? namesOf(cluster) : '';
