@@ -150,7 +150,7 @@ export class HistoryCheck {
         this.#found(
           'mvcc.gap',
           page,
-          `${range} missing, although the last compaction was at ${this.#compactRevision}`,
+          `${range} missing, although ${this.#compactRevision < 0 ? 'there was no compaction' : `the last compaction was at ${this.#compactRevision}`}`,
           at,
         );
       } else if (sub !== (isSame ? this.#lastSub + 1 : 0)) {

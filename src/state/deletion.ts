@@ -15,6 +15,8 @@ export interface Deletion {
   revision: number;
   /** Revision at which the key was removed. Absent while a finalizer delays that. */
   endRevision?: number;
+  /** Set if the version before that revision is lost, so that the deletion may have begun earlier. */
+  mayBeEarlier?: true;
   /** Time of the delete request in RFC 3339 format. Undefined if compaction removed the record that held the time. */
   requestedAt: string | undefined;
 }
@@ -28,6 +30,7 @@ export async function findDeletion(
   let found: Deletion | undefined;
   let last: Deletion | undefined;
   let isGone = false;
+  let version = 0;
   // Malformed records were already reported when the keys were read.
   await eachRecord(rows, { pacer, report: () => {} }, (record, { value }) => {
     if (record.keyEnd - record.keyStart !== key.length) return;
@@ -37,9 +40,15 @@ export async function findDeletion(
     const requestedAt = isGone
       ? undefined
       : deletionTimeOf(decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object);
-    if (isGone || requestedAt !== undefined) found ??= { revision: record.main, requestedAt };
+    if (isGone || requestedAt !== undefined)
+      found ??= {
+        revision: record.main,
+        requestedAt,
+        ...(record.version > version + 1 && !isGone && { mayBeEarlier: true }),
+      };
     else found = undefined;
     if (isGone) found!.endRevision = record.main;
+    version = isGone ? 0 : record.version;
   });
   return found ?? last;
 }

@@ -160,9 +160,11 @@ async function beforeDelete(
     );
   }
   const revision = deletion.revision - 1;
-  const what = deletion.requestedAt
-    ? `its deletion was requested at ${deletion.requestedAt}`
-    : 'it was deleted';
+  const what = deletion.mayBeEarlier
+    ? 'the first stored record of its deletion, which may have begun earlier'
+    : deletion.requestedAt
+      ? `its deletion was requested at ${deletion.requestedAt}`
+      : 'it was deleted';
   return { revision, message: `revision ${revision}, the last one of ${showBytes(key)} before ${what}` };
 }
 

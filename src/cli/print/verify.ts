@@ -5,7 +5,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import type { ClusterMatch, Layer, LayerReport, VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
-import { describeOrigin } from '../../store/schema/origin.ts';
+import { describeOrigin, type Origin } from '../../store/schema/origin.ts';
 import { flagText } from '../flags.ts';
 import { findingJson, findingLines, groupFindings } from './findings.ts';
 import type { ReportEntry } from './report.ts';
@@ -31,7 +31,7 @@ export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boo
   const head = [
     headLine(path, describeVerifyVerdict(report)),
     isRead ? summaryLine(report) : '',
-    origin ? labeledLine('origin', describeOrigin(origin).join('; ')) : '',
+    origin ? originLine(origin, { isVerbose }) : '',
     cluster ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
   const next = nextLines(report);
@@ -39,6 +39,16 @@ export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boo
   if (report.findings.some(countsAsDamage))
     return head + damageLines(report, LINES_MAX - lineCount(head + next)) + next;
   return head + (isRead ? checkedLines(report) + startLines(report) : '') + noteLines(report) + next;
+}
+
+/** Changes that do not fit one line are counted. A doubt or a loss is always spelled out. */
+function originLine(origin: Origin, { isVerbose }: { isVerbose: boolean }): string {
+  const line = labeledLine('origin', describeOrigin(origin).join('; '));
+  if (isVerbose || origin.isLossy || origin.doubt !== undefined || lineCount(line) === 1) return line;
+  return labeledLine(
+    'origin',
+    `${describeOrigin(origin)[0]}, with ${plural(origin.changes.length, 'change')} (see ${flagText('verbose')})`,
+  );
 }
 
 function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): string {

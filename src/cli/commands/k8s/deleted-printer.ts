@@ -84,8 +84,11 @@ export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: 
   const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
   const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. To rebuild ${goal}, add ${inputs}`;
   const [recover, extract] = earlier.commands;
+  const single = stepLines(
+    'For one object, put its key after before-delete:, such as /registry/secrets/NAMESPACE/NAME',
+  );
   const rest = stepLines('To list what was deleted before that', 'etcdkit k8s deleted earlier.db');
-  return `${stepLines(text, recover)}  ${escapeControls(extract)}\n${earlier.isNeeded ? rest : ''}`;
+  return `${stepLines(text, recover)}  ${escapeControls(extract)}\n${earlier.isNeeded ? rest : single}`;
 }
 
 function commandLines({ incidents, isLive }: DeletedReport, isVerbose: boolean): string {

@@ -113,6 +113,16 @@ export function findIncidents(
     const input = `${pathArgument(state.path)}${context.inputFlags ?? ''}`;
     const lastOfKey = new Map(found.map((one) => [one.key, one]));
     const wasRecreated = (one: DeletedObject): boolean => one.existsAgain || lastOfKey.get(one.key) !== one;
+    const counts = new Map<string, number>();
+    // Two incidents can have one revision, and `k8s extract` needs a new directory.
+    const directoryFor = (
+      { namespace = 'cluster', revision }: Pick<Incident, 'namespace' | 'revision'>,
+      suffix = '',
+    ): string => {
+      const name = `${namespace}-${revision}${suffix}`;
+      const count = counts.set(name, (counts.get(name) ?? 0) + 1).get(name)!;
+      return count === 1 ? name : `${name}-${count}`;
+    };
     const incidents = groupIncidents(found).map((group): Incident => {
       const needed = group.objects.filter(
         (one) => !one.isGenerated && !(group.isWholeNamespace ? one.existsAgain : wasRecreated(one)),
@@ -130,13 +140,22 @@ export function findIncidents(
       const before = recreated[0] && { ...group, objects: recreated, revision: recreated[0].revision - 1 };
       return {
         ...incident,
-        command: isReadable ? extractCommand(incident, input, options) : undefined,
-        ...(before && { earlierCommand: extractCommand(before, input, options, { isComparison: true }) }),
+        command: isReadable
+          ? extractCommand(incident, input, options, { directory: directoryFor(incident) })
+          : undefined,
+        ...(before && {
+          earlierCommand: extractCommand(before, input, options, {
+            directory: directoryFor(before, '-old'),
+            isComparison: true,
+          }),
+        }),
       };
     });
     const [oldestMs, newestMs] = [firstAfter(compactRevision)?.timeMs, clock.at(-1)?.timeMs];
     const recent = incidents.filter(isRecent);
-    const compacted = recent.findLast(({ isCompacted }) => isCompacted);
+    const compacted =
+      recent.findLast((one) => one.isCompacted && one.isWholeNamespace) ??
+      recent.findLast(({ isCompacted }) => isCompacted);
     const isBeyond = compactRevision > 0 && (options.sinceMs ?? 0) < (oldestMs ?? Infinity);
     return {
       path: state.path,
@@ -315,7 +334,7 @@ function extractCommand(
   { namespace, isWholeNamespace, objects, revision }: Group & Pick<Incident, 'revision'>,
   input: string,
   { registryPrefix, encryptionConfig, walDir }: DeletedOptions,
-  { isComparison = false } = {},
+  { directory, isComparison }: { directory: string; isComparison?: boolean },
 ): string {
   const kinds = new Set(objects.filter(({ isGenerated }) => !isGenerated).map(({ resource }) => resource));
   const flags = {
@@ -331,7 +350,7 @@ function extractCommand(
     isComparison || (isWholeNamespace && !objects[0]!.existsAgain) ? [] : '--deleted',
     flagsOf(flags),
     isComparison ? [] : '--apply-ready',
-    `-o ${pathArgument(`${namespace ?? 'cluster'}-${revision}${isComparison ? '-old' : ''}`)}`,
+    `-o ${pathArgument(directory)}`,
   ]
     .flat()
     .join(' ');
