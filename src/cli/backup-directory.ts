@@ -4,7 +4,7 @@ import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
 import { doubtAboutNewest } from '../ops/backup/history.ts';
-import { FAILED_SUFFIX } from '../ops/backup/name.ts';
+import { FAILED_SUFFIX } from '../input/backup-name.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 

@@ -31,7 +31,7 @@ import { createFile, outputTo } from '../store/new-file.ts';
 import { type BackupDestination, openDestination } from './backup/destination.ts';
 import { findLastBreak, readHistoryMarks } from './backup/history.ts';
 import { chooseMembers, failureOfMember, type HealthyMember, withMember } from './backup/member.ts';
-import { type BackupName, FAILED_SUFFIX, formatBackupName, parseBackupName } from './backup/name.ts';
+import { type BackupName, FAILED_SUFFIX, formatBackupName, parseBackupName } from '../input/backup-name.ts';
 import { packBackup } from './backup/packing.ts';
 import { streamBackup } from './snapshot/fetch.ts';
 

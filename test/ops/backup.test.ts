@@ -7,7 +7,7 @@ import { type Context, plainContext } from '../../src/input/context.ts';
 import { isNamedAsBackup } from '../../src/input/layouts.ts';
 import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
 import { doubtAboutNewest, findLastBreak } from '../../src/ops/backup/history.ts';
-import { type BackupName, formatBackupName } from '../../src/ops/backup/name.ts';
+import { type BackupName, formatBackupName } from '../../src/input/backup-name.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
 import { type BackupSource, startBackupSource } from '../support/backup-source.ts';

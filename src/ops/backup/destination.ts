@@ -11,7 +11,7 @@ import type { Context } from '../../input/context.ts';
 import { childOf } from '../../input/folder-entry.ts';
 import { isS3Url } from '../../input/s3/url.ts';
 import { assertOutputName } from '../output-name.ts';
-import { NAME_START } from './name.ts';
+import { NAME_START } from '../../input/backup-name.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;

@@ -10,7 +10,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
 import { readMarks } from '../../store/mvcc/marks.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { type BackupName, parseBackupName } from './name.ts';
+import { type BackupName, parseBackupName } from '../../input/backup-name.ts';
 
 /** Jobs that start within this time can get their backups in either order. */
 const CONCURRENT_MS = 1000;

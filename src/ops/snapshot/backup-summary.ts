@@ -14,7 +14,7 @@ import {
 } from '../../input/backup-list.ts';
 import { parseGardenerName, timeInName } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
-import { parseBackupName } from '../backup/name.ts';
+import { parseBackupName } from '../../input/backup-name.ts';
 
 /**
  * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,

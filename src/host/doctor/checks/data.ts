@@ -6,7 +6,6 @@ import { affectedBy } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
-import { isNewer } from '../../../member/upgrade.ts';
 import { formatMinor } from '../../../store/versions.ts';
 import { hostConnectionOf } from '../../certificates.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
@@ -86,8 +85,8 @@ export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
 
 /** Returns the step that saves the data of a running etcd whose database may have left its path. */
 function saveStep(facts: HostFacts, database: DetachedFile | undefined): RemedyStep {
-  // Before 3.6, etcd opens the path of its database again for a backup.
-  return !database || (facts.version && !isNewer('3.6.0', facts.version))
+  // Older releases of etcd open the path of the database again for a backup.
+  return !database
     ? step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`)
     : step(
         'Stop all clients of etcd, and copy its open database. A restore of that needs --skip-hash-check',
