@@ -70,7 +70,7 @@ describe('reports a single wrong record', () => {
     ['mvcc.mod-revision', /revision 2 holds mod_revision 0/, [put(2, 'a', { modRevision: 0 })]],
     [
       'mvcc.gap',
-      /^revision 3 is missing, although the last compaction was at -1$/,
+      /^revision 3 is missing, although there was no compaction$/,
       [put(2, 'a'), put(4, 'b')],
     ],
     ['mvcc.gap', /^revisions 2 to 8 are missing/, [put(9, 'a')]],
