@@ -68,11 +68,7 @@ describe('reports a single wrong record', () => {
     ['mvcc.value', /revision 3 has no key/, [put(2, 'a'), row(3, '', { isTombstone: true })]],
     ['mvcc.mod-revision', /revision 3 holds mod_revision 4/, [put(2, 'a'), put(3, 'b', { modRevision: 4 })]],
     ['mvcc.mod-revision', /revision 2 holds mod_revision 0/, [put(2, 'a', { modRevision: 0 })]],
-    [
-      'mvcc.gap',
-      /^revision 3 is missing, although there was no compaction$/,
-      [put(2, 'a'), put(4, 'b')],
-    ],
+    ['mvcc.gap', /^revision 3 is missing, although there was no compaction$/, [put(2, 'a'), put(4, 'b')]],
     ['mvcc.gap', /^revisions 2 to 8 are missing/, [put(9, 'a')]],
     ['mvcc.gap', /^revision 11 is missing, although the last compaction was at 10$/, [put(12, 'a')], at(10)],
     ['mvcc.gap', /a change before revision 2\.1 is missing/, [put(2, 'a', { sub: 1 })]],
