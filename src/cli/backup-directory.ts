@@ -3,8 +3,7 @@ import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
-import { doubtAboutNewest } from '../ops/backup/history.ts';
-import { FAILED_SUFFIX } from '../input/backup-name.ts';
+import { doubtAboutNewest, FAILED_SUFFIX } from '../input/backup-name.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 

@@ -3,13 +3,14 @@
  * an empty or overwritten backup must be reported as damaged.
  */
 import { basename, dirname, join } from 'node:path';
-import { entryAt, listNames } from '../bytes/disk/directory.ts';
+import { listNames } from '../bytes/disk/directory.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { isBackup } from '../member/locate.ts';
 import { recogniseWal } from '../member/paths.ts';
+import { doubtAboutNewest } from './backup-name.ts';
 import type { Context } from './context.ts';
 import { childOf, type FolderEntry } from './folder-entry.ts';
 import { type Folder, localEntryOf, readFolder } from './folder.ts';
@@ -63,6 +64,8 @@ export interface BackupList {
   skipped: SkippedFile[];
   /** The reason why S3 could not be listed. */
   error?: ToolError;
+  /** The sign that a backup which `newest` has left out has data that the newest one lacks. */
+  doubt?: string | undefined;
 }
 
 /** Enough for gardener's `v1/Backup-TIME`. It also ends a loop of links. */
@@ -71,6 +74,8 @@ const DEPTH_MAX = 3;
 export const CLOCK_SKEW_MS = 5 * 60_000;
 export const ZONE_OFFSET_MS_MAX = 14 * 3_600_000;
 const LISTINGS_AT_ONCE = 8;
+/** The reason for skipping a file that a glob of `exclude` matches. */
+export const EXCLUDED = 'excluded';
 
 /**
  * Expands the operands. `FOLDER/*` in a shell means the same as the folder: among several operands, companions and
@@ -114,7 +119,7 @@ function knownReasonOf(
   own: BackupLayout | undefined,
   isExcluded: Walk['isExcluded'],
 ): string | undefined {
-  if (spellings.some((one) => isExcluded(one))) return 'excluded';
+  if (spellings.some((one) => isExcluded(one))) return EXCLUDED;
   const [name] = spellings;
   const writer = layoutOfCompanion(name, own)?.writer;
   if (writer === undefined) return undefined;
@@ -345,18 +350,16 @@ function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated
 }
 
 function withNewest(list: BackupList, count: number): BackupList {
+  const { ordered } = byTime(list.backups);
   // The folder itself is the input that `restore` reads.
-  const older = new Set(
-    byTime(list.backups)
-      .ordered.slice(0, -count)
-      .filter(({ path }) => path !== list.path),
-  );
+  const older = new Set(ordered.slice(0, -count).filter(({ path }) => path !== list.path));
   if (older.size === 0) return list;
   const reason = `${plural(older.size, 'backup')} before the newest ${count}`;
   return {
     ...list,
     backups: list.backups.filter((backup) => !older.has(backup)),
     skipped: [...list.skipped, { path: list.path, reason, isKnown: true }],
+    doubt: doubtAboutNewest(ordered.at(-1)!.path, [...older]),
   };
 }
 
@@ -391,23 +394,6 @@ export function noBackupError({ path, backups, skipped }: BackupList): ToolError
     where: { file: path },
     hint: 'pass the directory that contains the backups, or the one that contains member/',
   });
-}
-
-/** Returns whether a listed file was deleted since, as a retention job does. A dangling link still exists. */
-export async function isRemoved(
-  { path, sizeBytes, parts }: ListedBackup,
-  context: Context,
-): Promise<boolean> {
-  if (sizeBytes === undefined || parts) return false;
-  try {
-    if (!isS3Url(path)) return entryAt(path) === undefined;
-    const { listPrefix, statObject } = await import('./s3/read.ts');
-    if (await statObject(path, context)) return false;
-    // A gateway in front of the server can answer 404 too.
-    return (await listPrefix(dirname(path), context)).every(({ name }) => name !== basename(path));
-  } catch {
-    return false;
-  }
 }
 
 /** Returns the backups in a directory that holds a WAL, but not the database of a member. */

@@ -3,6 +3,7 @@
  * They sort by time. They describe the cluster and its history, so that pruning needs neither a download nor a secret key.
  */
 import { randomBytes } from 'node:crypto';
+import { basename } from 'node:path';
 
 export interface BackupName {
   /** Time at which the backup was requested, in milliseconds since 1970. */
@@ -15,6 +16,8 @@ export interface BackupName {
   oldest?: { revision: number; digest: string } | undefined;
 }
 
+/** Jobs that start within this time can get their backups in either order. */
+const CONCURRENT_MS = 1000;
 export const NAME_START = 'etcd-';
 /** The end of the name of a backup that has not passed its checks. */
 export const FAILED_SUFFIX = /\.(?:damaged|unchecked|disputed)$/;
@@ -46,4 +49,48 @@ export function parseBackupName(name: string): BackupName | undefined {
     ...(index && { index: Number(index) }),
     ...(digest && { oldest: { revision: Number(oldest), digest } }),
   };
+}
+
+/**
+ * Returns the evidence that a later backup does not continue an earlier one, or undefined if there is none. Within a
+ * history, each revision takes a raft entry, records never change, and only a compaction removes them.
+ */
+function evidenceOfBreak(before: BackupName, after: BackupName): string | undefined {
+  const revisionCount = after.revision - before.revision;
+  if (revisionCount > 0 && before.index && after.index && after.index - before.index < revisionCount)
+    return 'the raft log started anew';
+  const [old, now] = [before.oldest, after.oldest];
+  if (old && old.revision === now?.revision && old.digest !== now.digest) return 'the oldest record changed';
+  if (after.timeMs - before.timeMs <= CONCURRENT_MS) return undefined;
+  if (after.revision < before.revision) return 'the revision fell or the clock was set back';
+  return old && now && now.revision < old.revision ? 'a compacted record came back' : undefined;
+}
+
+/** Returns the first backup of the newest history, unless all backups can have one history. */
+export function findLastBreak<T extends BackupName>(
+  backups: readonly T[],
+): { first: T; evidence: string } | undefined {
+  let found: { first: T; evidence: string } | undefined;
+  let history: T[] = [];
+  for (const after of backups.toSorted((a, b) => a.timeMs - b.timeMs)) {
+    const before = history.findLast((one) => evidenceOfBreak(one, after));
+    if (before) [found, history] = [{ first: after, evidence: evidenceOfBreak(before, after)! }, []];
+    history.push(after);
+  }
+  return found;
+}
+
+/** Returns a sentence if the names show that an older backup has data which the newest one lacks. */
+export function doubtAboutNewest(path: string, others: ReadonlyArray<{ path: string }>): string | undefined {
+  const newest = parseBackupName(basename(path));
+  const doubts = others.flatMap((other) => {
+    const name = parseBackupName(basename(other.path));
+    if (!newest || name?.clusterId !== newest.clusterId) return [];
+    const evidence =
+      name.revision > newest.revision
+        ? 'the revision fell'
+        : name.timeMs < newest.timeMs && evidenceOfBreak(name, newest);
+    return evidence ? `${evidence}, as after a wipe or a restore: ${other.path} may have more data` : [];
+  });
+  return doubts.at(-1);
 }

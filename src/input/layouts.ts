@@ -1,5 +1,5 @@
 /** The names under which Kubernetes distributions keep their backups. docs/layouts.md shows each layout. */
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 
 export interface BackupLayout {
@@ -28,6 +28,8 @@ const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
 /** A date, with or without a time of day. It is a lookahead, so that the digits of a host name hide no later date. */
 const DATE_AND_TIME =
   /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?([0-2]\d)(?:[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?|(?<=[01]\d|2[0-3])(?=h?\.[a-z])))?)(?!\d))/g;
+/** A time before etcd's release in 2014 is another number, such as a bumped revision. */
+const SECONDS_IN_NAME = /[-_](1[4-9]\d{8})(?:\d{3})?(?:\.[^/]*)?$/;
 const DAY_MS = 86_400_000;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
@@ -112,8 +114,7 @@ export function isNamedAsBackup(path: string): boolean {
  */
 export function timeInName(path: string, modifiedMs = 0): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
-  // A time before etcd's release in 2014 is another number, such as a bumped revision.
-  const seconds = /[-_](1[4-9]\d{8})(?:\d{3})?(?:\.[^/]*)?$/.exec(name)?.[1];
+  const seconds = SECONDS_IN_NAME.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
   // The date of a folder without a time of day does not order the files in it.
   const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true }) ?? [];
@@ -125,6 +126,12 @@ export function timeInName(path: string, modifiedMs = 0): number {
     `${year}-${month}-${day}T${hours}:${minute}:${second}${zoneHours}:${zoneMinutes}`,
   );
   return match[5] ? timeMs : Math.min(Math.max(timeMs, modifiedMs), timeMs + DAY_MS - 1);
+}
+
+/** Returns the name of a backup without its time. The backups that one job writes on several hosts differ in it. */
+export function nameWithoutTime(path: string): string {
+  const name = basename(path);
+  return name.replace(SECONDS_IN_NAME.exec(name)?.[1] ?? longestDateIn(name)?.[1] ?? '', '');
 }
 
 /** Returns the last of the longest matches. */

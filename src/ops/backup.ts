@@ -11,7 +11,7 @@ import { basename, join } from 'node:path';
 import { onDispose } from '../bytes/closing.ts';
 import { ScratchFile } from '../bytes/disk/scratch-file.ts';
 import { MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { assertAccessible, countsAsDamage } from '../check/outcome.ts';
 import { leavesUnchecked } from '../check/report.ts';
@@ -21,6 +21,13 @@ import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from 
 import { startEncryption } from '../format/archive/age.ts';
 import { exceedsRatio } from '../format/archive/archive.ts';
 import { formatId } from '../format/ids.ts';
+import {
+  type BackupName,
+  FAILED_SUFFIX,
+  findLastBreak,
+  formatBackupName,
+  parseBackupName,
+} from '../input/backup-name.ts';
 import type { Context } from '../input/context.ts';
 import { childOf } from '../input/folder-entry.ts';
 import { readFolder } from '../input/folder.ts';
@@ -29,9 +36,14 @@ import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { createFile, outputTo } from '../store/new-file.ts';
 import { type BackupDestination, openDestination } from './backup/destination.ts';
-import { findLastBreak, readHistoryMarks } from './backup/history.ts';
-import { chooseMembers, failureOfMember, type HealthyMember, withMember } from './backup/member.ts';
-import { type BackupName, FAILED_SUFFIX, formatBackupName, parseBackupName } from '../input/backup-name.ts';
+import { readHistoryMarks } from './backup/history.ts';
+import {
+  chooseMembers,
+  failureOfMember,
+  type HealthyMember,
+  type MemberPosition,
+  withMember,
+} from './backup/member.ts';
 import { packBackup } from './backup/packing.ts';
 import { streamBackup } from './snapshot/fetch.ts';
 
@@ -160,7 +172,7 @@ async function fetchFromAny(
   { directory, warnings }: { directory: string; warnings: string[] },
   context: Context,
 ): Promise<Fetched> {
-  const { members, errors, dispute } = await chooseMembers(options, context.signal);
+  const { members, errors, unhealthy, dispute } = await chooseMembers(options, context.signal);
   let damaged: Fetched | undefined;
   for (const [index, member] of members.entries()) {
     const { endpoint, alarms } = member;
@@ -173,7 +185,7 @@ async function fetchFromAny(
     } else {
       warnings.push(...errors.map(({ message }) => `a member was passed over: ${message}`));
       warnings.push(...alarms.map((alarm) => `${endpoint} reports ${alarm}`));
-      return { ...fetched, dispute };
+      return { ...fetched, dispute: disputeByRevision(fetched, unhealthy) ?? dispute };
     }
     if (damaged?.path !== path) rmSync(path, { force: true });
   }
@@ -181,6 +193,16 @@ async function fetchFromAny(
   const [{ code, hint }] = errors as [ToolError];
   const message = `cannot take a backup: ${errors.map((error) => error.message).join('; ')}`;
   throw new ToolError(code, message, { ...(hint && { hint }), cause: errors[0] });
+}
+
+/** Returns the error for a backup that lacks revisions which another member had before the backup was taken. */
+function disputeByRevision(fetched: Fetched, others: readonly MemberPosition[]): ToolError | undefined {
+  const ahead = others.find((one) => one.clusterId === fetched.clusterId && one.revision > fetched.revision);
+  if (!ahead) return undefined;
+  const fact = `${ahead.endpoint} has revision ${ahead.revision}, but the backup of ${fetched.endpoint} only ${fetched.revision}`;
+  return new CorruptError('backup.regressed', `${fact}: it may have lost its data, so nothing was pruned`, {
+    hint: `save the other member: etcdkit snapshot save rescued.db --endpoints ${argument(ahead.endpoint)}`,
+  });
 }
 
 async function fetchFrom(

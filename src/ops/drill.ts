@@ -13,24 +13,29 @@ import { CorruptError, type ErrorCode, ToolError } from '../errors.ts';
 import { alarmName } from '../format/proto/rpcpb.ts';
 import {
   type ListedBackup,
+  EXCLUDED,
   listBackups,
   type ListOptions,
   newestBackupOf,
   noBackupError,
   postdatedBackupOf,
 } from '../input/backup-list.ts';
+import { doubtAboutNewest } from '../input/backup-name.ts';
 import type { Context } from '../input/context.ts';
 import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { streamSourceOf } from '../input/sources.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
-import { doubtAboutNewest } from './backup/history.ts';
 import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
 import { freeUrls, startDrillServer } from './drill/server.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { type RestoreOptions, restoreSnapshot } from './snapshot/restore.ts';
 import { verifySnapshot } from './snapshot/verify.ts';
 
+const DIGEST_NOTES: Partial<Record<string, string>> = {
+  absent: 'no SHA-256 has confirmed its values',
+  skipped: 'its SHA-256 was not checked, so its values may be damaged',
+};
 const MEMBER_NAME = 'drill';
 const START_TIMEOUT_MS = 600_000;
 /** etcd's default. A larger database gets a larger quota, as it had in its cluster. */
@@ -139,14 +144,14 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     );
   }
   const { origin, verdict } = restored;
-  const isUnconfirmed = restored.digest === 'skipped' || restored.digest === 'absent';
+  const digestNote = DIGEST_NOTES[String(restored.digest)];
   return {
     ...served,
     path,
     server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
     alarms: [...new Set(served.alarms)],
     isLossy: verdict === 'PARTIAL' || origin?.isLossy === true,
-    notes: [...(origin?.changes ?? []), ...(isUnconfirmed ? ['no SHA-256 has confirmed its values'] : [])],
+    notes: [...(origin?.changes ?? []), ...(digestNote ? [digestNote] : [])],
     output,
     restoreMs,
     startMs,
@@ -199,7 +204,8 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
   if (list.isFolder && !newest) throw noBackupError(list);
   for (const { path, reason, isKnown } of list.skipped)
-    if (!isKnown && !isNamedAsText(basename(path))) context.notice?.(`${path} is skipped: ${reason}`);
+    if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))
+      context.notice?.(`${path} is skipped: ${reason}`);
   const doubt = newest && doubtAboutNewest(newest.path, list.backups);
   if (doubt) context.notice?.(`Warning: ${doubt}`);
   return newest ?? { path: operand };

@@ -6,8 +6,12 @@ import { ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
 import { isNamedAsBackup } from '../../src/input/layouts.ts';
 import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
-import { doubtAboutNewest, findLastBreak } from '../../src/ops/backup/history.ts';
-import { type BackupName, formatBackupName } from '../../src/input/backup-name.ts';
+import {
+  doubtAboutNewest,
+  findLastBreak,
+  type BackupName,
+  formatBackupName,
+} from '../../src/input/backup-name.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
 import { type BackupSource, startBackupSource } from '../support/backup-source.ts';
@@ -80,7 +84,7 @@ test('keeps all backups before a wipe after the cluster has passed its revision'
   await run(source, folder);
   const { path, warnings } = await run(source, folder);
   assert.deepEqual(readdirSync(folder), [...names.slice(0, 3), basename(path)]);
-  assert.match(warnings.join(), /the revision fell at/);
+  assert.match(warnings.join(), /the revision fell or the clock was set back at/);
 });
 
 for (const [evidence, marks] of Object.entries({
@@ -139,6 +143,15 @@ test('passes over a member without a leader, and one with a damaged database', a
   });
   assert.deepEqual([endpoint, warnings.length], [others[1]!.endpoint, 2]);
   await assert.rejects(run(first!, scratch(t)), { code: 'backup.unhealthy' });
+});
+
+test('disputes a backup that is behind a member without a leader', async (t) => {
+  const [wiped, ahead] = await Promise.all(
+    [{ revision: 3 }, { revision: 9, leader: 0n }].map((over) => startBackupSource(t, over)),
+  );
+  const { path, failure } = await run(wiped!, scratch(t), { fallbacks: [ahead!.endpoint] });
+  assert.match(path, /\.disputed$/);
+  assert.match(failure!.message, /has revision 9, but the backup of .* only 3/);
 });
 
 test('takes the member that the alarm CORRUPT names last', async (t) => {

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type Extent, extentChunks } from '../../bytes/disk/chunks.ts';
+import { compareBytes } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { type JsonValue, parseJson } from '../proto/json-ids.ts';
 import { isObject } from '../proto/member-json.ts';
@@ -44,7 +45,12 @@ export async function* deltaRevisions(
   for await (const text of objectsOf(content, file, signal)) {
     const event = decodeDeltaEvent(text);
     if (!event) throw malformed(file, 'an item is not an event of etcd');
-    if (events.length > 0 && event.kv.modRevision !== events[0]!.kv.modRevision) {
+    const first = events[0]?.kv;
+    // A revision changes each key once, so the first key again begins a repetition.
+    if (
+      first &&
+      (event.kv.modRevision !== first.modRevision || compareBytes(event.kv.key, first.key) === 0)
+    ) {
       yield events;
       events = [];
     }

@@ -389,7 +389,14 @@ class Merge {
     const { progress: _, ...quiet } = this.#context;
     using content = new ScratchFile(disk);
     const input = await streamSourceOf(path)?.open(path, quiet, sizeBytes);
-    for await (const { chunks } of readParts(path, { report, input, disk, signal, identities }))
+    for await (const { chunks } of readParts(path, {
+      report,
+      input,
+      hasName: true,
+      disk,
+      signal,
+      identities,
+    }))
       for await (const chunk of chunks) content.append(chunk);
     await assertDeltaDigest(content, path, signal);
     // The names decide the order and the relevance of the deltas, so a wrong one could hide revisions.

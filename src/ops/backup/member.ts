@@ -24,15 +24,23 @@ export interface HealthyMember {
   isCorrupt: boolean;
 }
 
+/** The state that a member reports of itself, with or without a leader. */
+export type MemberPosition = Pick<HealthyMember, 'endpoint' | 'clusterId' | 'revision'>;
+
 /**
  * Returns the facts of a voting member that has a leader and has applied all committed writes. An alarm is no
  * obstacle: a full cluster needs its backup most, and the check of the backup finds CORRUPT. Throws `rpc.status` or
- * `backup.unhealthy`.
+ * `backup.unhealthy`. Adds every member that answers to `positions`.
  */
-function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): Promise<HealthyMember> {
+function probeMember(
+  server: EndpointOptions,
+  positions: MemberPosition[],
+  signal: AbortSignal | undefined,
+): Promise<HealthyMember> {
   const options = { timeoutMs: ANSWER_TIMEOUT_MS };
   return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
-    const { leader, isLearner, errors } = await client.call('Status', {}, options);
+    const { header: own, leader, isLearner, errors } = await client.call('Status', {}, options);
+    if (own) positions.push({ endpoint: server.endpoint, clusterId: own.clusterId, revision: own.revision });
     if (leader === 0n || isLearner)
       throw new ToolError(
         'backup.unhealthy',
@@ -110,6 +118,8 @@ interface MemberChoice {
   members: HealthyMember[];
   /** One error for each member that was passed over. */
   errors: ToolError[];
+  /** The members that have answered, but could not be compared with the others because they are not healthy. */
+  unhealthy: MemberPosition[];
   /** Set if the members differ without a majority, or could not be compared. Any of their backups can then be the wrong one. */
   dispute?: ToolError;
 }
@@ -123,11 +133,15 @@ export async function chooseMembers(
   signal: AbortSignal | undefined,
 ): Promise<MemberChoice> {
   const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
+  const positions: MemberPosition[] = [];
   const answers = await Promise.all(
-    endpoints.map((endpoint) => probeMember({ ...server, endpoint }, signal).catch(failureOfMember)),
+    endpoints.map((endpoint) =>
+      probeMember({ ...server, endpoint }, positions, signal).catch(failureOfMember),
+    ),
   );
   const healthy = answers.flatMap((answer) => (answer instanceof ToolError ? [] : answer));
   const errors = answers.filter((answer) => answer instanceof ToolError);
+  const unhealthy = positions.filter(({ endpoint }) => healthy.every((one) => one.endpoint !== endpoint));
   const peersOf = (member: HealthyMember): HealthyMember[] =>
     healthy.filter((one) => one.clusterId === member.clusterId);
   const [best] = healthy.toSorted((a, b) => peersOf(b).length - peersOf(a).length || b.revision - a.revision);
@@ -136,18 +150,28 @@ export async function chooseMembers(
     errors.push(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
-  if (new Set(members.map(({ memberId }) => memberId)).size <= 1) return { members, errors };
+  if (new Set(members.map(({ memberId }) => memberId)).size <= 1) return { members, errors, unhealthy };
   const { ranked, rivals, confirmed } = await rankByAgreement(server, members, signal);
   for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
   const hint = 'compare all members: etcdkit ctl endpoint hashkv --cluster';
-  if (rivals.length === 0 && confirmed.length > 0) return { members: confirmed, errors };
+  if (rivals.length === 0 && confirmed.length > 0) return { members: confirmed, errors, unhealthy };
   if (rivals.length === 0) {
     const unknown = `the hash of ${ranked[0]!.endpoint} could not be compared with that of another member, so nothing was pruned`;
-    return { members: ranked, errors, dispute: new ToolError('backup.unhealthy', unknown, { hint }) };
+    return {
+      members: ranked,
+      errors,
+      unhealthy,
+      dispute: new ToolError('backup.unhealthy', unknown, { hint }),
+    };
   }
   const message = `${rivals[0]!.endpoint} has other data than ${ranked[0]!.endpoint}, and no majority shows which is right, so nothing was pruned`;
-  return { members: ranked, errors, dispute: new CorruptError('backup.unhealthy', message, { hint }) };
+  return {
+    members: ranked,
+    errors,
+    unhealthy,
+    dispute: new CorruptError('backup.unhealthy', message, { hint }),
+  };
 }
 
 /** The answers of a member after all have been probed. Each is undefined if its request has failed. */

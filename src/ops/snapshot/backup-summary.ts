@@ -12,7 +12,7 @@ import {
   type ListedBackup,
   type SkippedFile,
 } from '../../input/backup-list.ts';
-import { parseGardenerName, timeInName } from '../../input/layouts.ts';
+import { nameWithoutTime, parseGardenerName, timeInName } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
 
@@ -49,9 +49,11 @@ export interface BackupSummary {
   backups: CheckedBackup[];
   counts: Record<BackupState, number>;
   skipped: readonly SkippedFile[];
+  /** The signs of a wipe or a restore in the names of backups that were not checked. */
+  doubts: readonly string[];
   newest: CheckedBackup | undefined;
   newestGood: CheckedBackup | undefined;
-  /** The good backup before `newestGood`. */
+  /** The good backup before `newestGood`, except those that other hosts took at the same time. */
   previousGood: CheckedBackup | undefined;
   /** Undefined unless two good backups have a known revision. */
   hasAdvanced: boolean | undefined;
@@ -111,18 +113,21 @@ interface SummaryOptions {
   nowMs: number;
   maxAgeMs?: number | undefined;
   skipped?: readonly SkippedFile[];
+  doubts?: readonly string[];
 }
 
 /** Summarizes the backups of one cluster. The outcome is never `good` without a good backup. */
 export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
-  const { nowMs, maxAgeMs, skipped = [] } = options;
+  const { nowMs, maxAgeMs, skipped = [], doubts = [] } = options;
   // If two files have the same time, the later name counts as newer.
   const byTime = inOrderOfTime(checked, nowMs).toReversed();
   const postdated = byTime.filter(({ modifiedMs = 0 }) => modifiedMs > nowMs + CLOCK_SKEW_MS);
   const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
   const [newest] = dated;
   const [newestGood, ...older] = dated.filter(({ state }) => state === 'good');
-  const previousGood = older.find(({ identity }) => identity !== newestGood?.identity);
+  const previousGood = older.find(
+    ({ identity, path }) => identity !== newestGood!.identity && !isOfSameRound(path, newestGood!.path),
+  );
   const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
   const counts = Object.fromEntries(BACKUP_STATES.map((state) => [state, inState(state).length]));
   const isTooOld = maxAgeMs !== undefined && nowMs - (newest?.modifiedMs ?? -Infinity) > maxAgeMs;
@@ -133,6 +138,7 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     backups: BACKUP_STATES.flatMap(inState),
     counts: counts as BackupSummary['counts'],
     skipped,
+    doubts,
     newest,
     newestGood,
     previousGood,
@@ -148,4 +154,11 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
       nowMs - timeInName(newest?.path ?? '', nowMs) > (maxAgeMs ?? Infinity) + ZONE_OFFSET_MS_MAX,
     postdated,
   };
+}
+
+/** Returns whether two hosts took these backups on one schedule. Their revisions can then be in any order. */
+function isOfSameRound(a: string, b: string): boolean {
+  const hasRevisionInName = parseBackupName(basename(a)) ?? parseGardenerName(basename(a));
+  const areClose = Math.abs(timeInName(a) - timeInName(b)) <= CLOCK_SKEW_MS;
+  return !hasRevisionInName && areClose && nameWithoutTime(a) !== nameWithoutTime(b);
 }

@@ -1,8 +1,9 @@
 /** `snapshot verify` over all its operands: expands folders of backups, verifies each one, and summarizes. */
 import { isWalOnly, type VerifyReport } from '../../check/report.ts';
+import type { ErrorCode } from '../../errors.ts';
 import {
   type BackupList,
-  isRemoved,
+  listBackups,
   type ListedBackup,
   listInputs,
   type ListOptions,
@@ -13,7 +14,9 @@ import { unreadableReport } from '../verdict.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
 import type { VerifySnapshotOptions } from './verify.ts';
 
-interface SeriesOptions {
+const SIGNS_OF_REMOVAL: readonly ErrorCode[] = ['io.not-found', 's3.changed'];
+
+interface SeriesOptions extends Pick<ListOptions, 'exclude' | 'isNightly'> {
   maxAgeMs?: number | undefined;
   verify(backup: ListedBackup): Promise<VerifyReport>;
   /** Receives the report of each file while the check runs. */
@@ -47,12 +50,26 @@ export async function verifySeries(
   for (const list of inputs) {
     const countBefore = checked.length;
     for (const backup of list.backups) {
-      const { path } = backup;
-      if (list.isFolder && (await isRemoved(backup, context)))
-        skipped.push({ path, reason: 'removed during the check' });
-      else add(await options.verify(backup), backup);
+      const report = await options.verify(backup);
+      const isMissing = report.findings.some(({ code }) => SIGNS_OF_REMOVAL.includes(code));
+      const isFileOfFolder = list.isFolder && !backup.parts;
+      if (isFileOfFolder && isMissing && !(await isStillListed(backup, list, options, context)))
+        skipped.push({ path: backup.path, reason: 'removed during the check' });
+      else add(report, backup);
     }
     if (checked.length === countBefore) add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }
-  return summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs, skipped });
+  const doubts = inputs.flatMap(({ doubt }) => doubt ?? []);
+  return summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs, skipped, doubts });
+}
+
+/** Lists the folder again. A retention job removes a backup with its companions, whereas a lost one is still expected. */
+async function isStillListed(
+  backup: ListedBackup,
+  list: BackupList,
+  { exclude, isNightly }: SeriesOptions,
+  context: Context,
+): Promise<boolean> {
+  const { backups, isFolder, error } = await listBackups(list.path, { exclude, isNightly }, context);
+  return error !== undefined || !isFolder || backups.some(({ path }) => path === backup.path);
 }

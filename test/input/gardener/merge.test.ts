@@ -96,6 +96,19 @@ const ROWS: readonly Row[] = [
     'good',
     'CONSISTENT 6',
   ],
+  [
+    'a revision twice in one delta',
+    [
+      full(5),
+      delta(
+        6,
+        7,
+        [6, 6, 7].map((one) => eventAt(one)),
+      ),
+    ],
+    'good',
+    'CONSISTENT 7',
+  ],
   ['an unpacked delta', [full(5), renamed(delta(6, 7), /$/, '.json')], 'good', 'CONSISTENT 7'],
   [
     'a delta beyond its name',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { type ListedBackup, listInputs } from '../../../src/input/backup-list.ts';
@@ -7,6 +7,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import type { BackupSummary } from '../../../src/ops/snapshot/backup-summary.ts';
 import { verifySeries } from '../../../src/ops/snapshot/verify-series.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
+import { formatBackupName } from '../../../src/input/backup-name.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -100,4 +101,43 @@ test('a backup of another cluster is not good', async (t) => {
     [summary.outcome, statesOf(summary), summary.newestGood],
     ['failed', ['a foreign'], undefined],
   );
+});
+
+test('skips the folder of a backup that is deleted in two steps, but not one that stays half deleted', async (t) => {
+  const folder = scratch(t);
+  const [pruned, lost] = ['2026-03-01T09:00:00Z-000001', '2026-03-02T09:00:00Z-000002'];
+  for (const name of [pruned, lost]) {
+    mkdirSync(join(folder, name));
+    writeFileSync(join(folder, name, '_etcd_backup.meta'), '{}');
+  }
+  const inputs = await listInputs([folder], {}, context);
+  rmSync(join(folder, pruned), { recursive: true });
+  const { backups } = await verifySeries(inputs, { verify }, context);
+  assert.deepEqual(
+    backups.map(({ path }) => path),
+    [join(folder, lost, 'etcd.backup.gz')],
+  );
+});
+
+test('compares revisions with the previous round, not with the other hosts of the same one', async (t) => {
+  const folder = folderOf(
+    t,
+    ['etcd-snapshot-n1-1772400000', 3, 13],
+    ['etcd-snapshot-n1-1772443200', 5, 1],
+    ['etcd-snapshot-n2-1772443201', 5, 1],
+  );
+  const { hasAdvanced, previousGood } = await check(folder);
+  assert.deepEqual([hasAdvanced, previousGood?.revision], [true, 3]);
+});
+
+test('warns if a backup that `newest` leaves out has a higher revision', async (t) => {
+  const row = (revision: number, timeMs: number): Row => [
+    formatBackupName({ clusterId: 1n, revision, timeMs }, false),
+    revision,
+    1,
+  ];
+  const folder = folderOf(t, row(9, 1.7e12), row(2, 1.71e12));
+  const inputs = await listInputs([folder], { newest: 1 }, context);
+  const { doubts } = await verifySeries(inputs, { verify }, context);
+  assert.match(doubts.join(), /the revision fell.*-r9-/);
 });

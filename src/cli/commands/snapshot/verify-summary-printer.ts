@@ -63,6 +63,7 @@ export function backupWarnings({
   previousGood,
   newest,
   isOldByName,
+  doubts,
 }: BackupSummary): string[] {
   const warnings = postdated.map(
     ({ path, modifiedMs }) =>
@@ -77,7 +78,7 @@ export function backupWarnings({
       `the revision ${newestGood.revision! < previousGood.revision! ? 'fell, as after a wipe or a restore' : 'did not advance'}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
     );
   }
-  return warnings;
+  return [...warnings, ...doubts];
 }
 
 /** Returns the message for a summary that is too old. `limit` is the flag with its value. */

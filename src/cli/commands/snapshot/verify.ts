@@ -105,6 +105,8 @@ export async function runVerify(
     inputs,
     {
       maxAgeMs: flags['max-age'],
+      exclude: flags.exclude,
+      isNightly,
       async verify({ path, parts }) {
         const report = await verifyOne(path, { ...options, parts }, context);
         return { ...report, next: { ...report.next, inputFlags } };
