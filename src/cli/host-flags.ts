@@ -34,7 +34,11 @@ export async function readHostConnection(
   const { findHost } = await import('../host/find.ts');
   const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
   const host = findHost(hostOptionsOf(call));
-  const connection = connectionOf(host);
+  const { readMachine, readRunningHost, withLoadedPorts } = await import('../host/doctor/machine.ts');
+  const pid = host.root.isForeign ? undefined : (await readMachine(host))?.pid;
+  const connection = connectionOf(
+    withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
+  );
   const { endpoint, certFile } = connection;
   const login = certFile === undefined ? '' : ` with ${certFile}`;
   if (isAnnounced) writeNotice(`using ${endpoint}${login}, from ${host.source}`);

@@ -8,7 +8,7 @@ import { dataDirOf, type Host } from './host.ts';
 import { readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
-import { readUnits } from './readers/unit.ts';
+import { launcherOfUnit, readUnits } from './readers/unit.ts';
 import { Root } from './root.ts';
 
 export interface HostOptions {
@@ -77,14 +77,7 @@ export function findHost({ root: path, installation }: HostOptions = {}): Host {
     throw new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
   const vague = services.find(({ unresolved }) => unresolved !== undefined);
   const hosts = services.length > 0 && !vague ? services : readProcesses(root).filter(isSelected);
-  if (vague && hosts.length === 0)
-    throw new ToolError(
-      'host.unresolved',
-      `${vague.source} ${vague.unresolved}, and no running etcd shows its settings`,
-      {
-        hint: 'read the log of etcd, and check its data alone: etcdkit verify DIR',
-      },
-    );
+  if (vague && hosts.length === 0) throw unresolvedError(`${vague.source} ${vague.unresolved}`);
   if (hosts.length === 1) return hosts[0]!;
   if (hosts.length === 0 && installation !== undefined)
     throw new ToolError(
@@ -103,7 +96,15 @@ export function findHost({ root: path, installation }: HostOptions = {}): Host {
   });
 }
 
+function unresolvedError(reason: string): ToolError {
+  return new ToolError('host.unresolved', `${reason}, and no running etcd shows its settings`, {
+    hint: 'read the log of etcd, and check its data alone: etcdkit verify DIR',
+  });
+}
+
 function noEtcd(root: Root): ToolError {
+  const launcher = launcherOfUnit(root);
+  if (launcher) return unresolvedError(`${launcher.source} starts ${launcher.program}`);
   const servers = (apiServerOf(root)?.servers ?? []).map((url) => URL.parse(url)?.host ?? '');
   if (servers.length > 0)
     return new ToolError('host.none', `this host has no etcd: its API server uses ${servers.join(', ')}`, {

@@ -21,12 +21,17 @@ export interface LoggedRun {
   stoppedAfterMs: number | undefined;
   /** The last fatal line, or else the last other one with an error. Secrets are removed. */
   lastError: string | undefined;
+  /** Whether `lastError` has ended the run. */
+  isFatal: boolean;
+  /** Time of the last request from a member of another cluster, or NaN. */
+  foreignRequestMs: number;
 }
 
 const START = /"msg":"Running: "|etcdmain: etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
   /"level":"(?:fatal|panic)"|level=fatal|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
+const FOREIGN_REQUEST = /request cluster ID mismatch/;
 const ERROR = /"level":"(?:error|warn)".*"error":"|level=error| E \| /;
 
 /** Returns the last runs, oldest first. The list is empty if there is no log. */
@@ -105,6 +110,8 @@ function summaryOf(lines: readonly string[]): LoggedRun {
     startedMs: START.test(lines[0]!) ? timeOfLine(lines[0]!) : Number.NaN,
     stoppedAfterMs: isStopped ? timeOfLine(lines[signalAt]!) - timeOfLine(lines[0]!) : undefined,
     lastError: error && withoutSecrets(messageOf(error)).slice(0, ERROR_LENGTH_MAX),
+    isFatal: fatal !== undefined,
+    foreignRequestMs: timeOfLine(lines.findLast((line) => FOREIGN_REQUEST.test(line)) ?? ''),
   };
 }
 

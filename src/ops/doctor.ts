@@ -6,7 +6,7 @@ import { setMaxListeners } from 'node:events';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { verify } from '../check/verify.ts';
-import { ToolError } from '../errors.ts';
+import { ToolError, UsageError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
 import { findRevisionConflicts, hasAlarm } from '../host/doctor/checks/data.ts';
@@ -61,6 +61,14 @@ export interface DoctorReport extends Diagnosis {
 /** Diagnoses the host. Throws `host.` errors, and `io.` errors for settings that it may not read. */
 export async function diagnoseHost(options: DoctorOptions, context: Context): Promise<DoctorReport> {
   const found = findHost(options);
+  if (found.root.isForeign && options.peerUrls?.length)
+    throw new UsageError(
+      'usage',
+      `${found.root.path} holds the files of another machine, so no peer is asked`,
+      {
+        hint: 'run etcdkit doctor on the host of a running member',
+      },
+    );
   const host = options.client ? { ...found, clients: [...found.clients, options.client] } : found;
   const gathering = {
     timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
@@ -116,7 +124,8 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
     isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
   ).peer;
   const peers = new Map(cluster.peers.map(({ member, url }) => [member!.id, url]));
-  const own = new Map([[ownId, dialUrlOf(settingList(facts.host.settings, 'listen-peer-urls')[0]!)]]);
+  const { settings } = facts.loaded?.host ?? facts.host;
+  const own = new Map([[ownId, dialUrlOf(settingList(settings, 'listen-peer-urls')[0]!)]]);
   const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
   const ask = async (): Promise<Map<bigint, RevisionHash>> => {
     const askOwn = facts.isRunning
@@ -217,9 +226,12 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const isKnown = machine !== undefined && data.accessError === undefined;
   // A member that no leader has written to, and that knows no peer, may be a wiped first node.
   const mayBeWiped = data.wal === 'unused' && data.isBootstrapped && facts.peers.length === 0;
+  const fix = facts.runs.at(-1)?.isFatal
+    ? [step('etcd exited with that error. Remove its cause first.')]
+    : [];
   return {
     facts: known,
     lastError,
-    steps: [...(mayBeWiped ? [askPeerStep(facts)] : []), ...(isKnown ? restartSteps(facts) : [])],
+    steps: [...(mayBeWiped ? [askPeerStep(facts)] : []), ...fix, ...(isKnown ? restartSteps(facts) : [])],
   };
 }

@@ -184,6 +184,11 @@ test('takes pods that share nothing for separate installations', (t) => {
   assert.throws(() => hostIn(t, files), { code: 'host.several' });
 });
 
+test('names a stopped unit that starts a container', (t) => {
+  const files = { [UNIT]: '[Service]\nExecStart=/usr/bin/docker run quay.io/coreos/etcd etcd\n' };
+  assert.throws(() => hostIn(t, files), { code: 'host.unresolved', message: /etcd.service starts docker/ });
+});
+
 test('does not take a manifest with a shell for an invalid one', (t) => {
   const pod = 'kind: Pod\nspec: { containers: [{ name: etcd, command: [/bin/sh, -c, exec etcd] }] }\n';
   assert.throws(() => hostIn(t, { [MANIFEST]: pod }), { code: 'host.unresolved', message: /through sh/ });

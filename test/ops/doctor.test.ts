@@ -4,7 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
-import { CAUSE_IDS } from '../../src/host/doctor/diagnosis.ts';
+import { CAUSE_IDS, diagnose } from '../../src/host/doctor/diagnosis.ts';
+import { gatherFacts, type HostFacts } from '../../src/host/doctor/facts.ts';
+import { findHost } from '../../src/host/find.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';
 import { Authority } from '../support/authority.ts';
@@ -76,6 +78,34 @@ test('is undecided about sound files of another machine, and prints the last err
   assert.equal(report.verdict, 'UNDECIDED');
   assert.equal(report.undecided!.lastError, 'discovery failed: bad token=*** at https://***@h');
   assert.ok(report.notChecked.some(({ id }) => id === 'port-in-use'));
+  assert.match(doctorText(report), /Remove its cause first/);
+});
+
+test('refuses to ask a peer about the files of another machine', async (t) => {
+  const root = hostTree(t, { 'etc/machine-id': 'another', ...pod() });
+  await assert.rejects(diagnoseHost({ root, peerUrls: ['http://127.0.0.1:1'] }, plainContext()), {
+    code: 'usage',
+  });
+});
+
+/** Returns the facts of a single member that serves, after a change. */
+async function factsOf(t: TestContext, over: Partial<HostFacts>): Promise<HostFacts> {
+  const host = findHost({ root: hostTree(t, { 'etc/machine-id': 'another', ...pod() }) });
+  const facts = await gatherFacts(host, { timeoutMs: 1000, signal: undefined });
+  return { ...facts, data: { ...facts.data, isBootstrapped: true }, isRunning: true, ...over };
+}
+
+test('names a single member that another cluster has called in the last minute', async (t) => {
+  const run = {
+    startedMs: 0,
+    stoppedAfterMs: undefined,
+    lastError: undefined,
+    isFatal: false,
+    foreignRequestMs: 0,
+  };
+  const isNamedAt = async (nowMs: number): Promise<boolean> =>
+    diagnose(await factsOf(t, { nowMs, runs: [run] })).causes.some(({ id }) => id === 'new-cluster');
+  assert.deepEqual([await isNamedAt(59_000), await isNamedAt(61_000)], [true, false]);
 });
 
 test('names a missing revocation list only for a listener with TLS', async (t) => {

@@ -324,6 +324,16 @@ test('only warns of TLS edits that a running etcd has not loaded', { skip: fullO
   assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
 });
 
+test('uses the ports of the running etcd after an edit', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  const url = `https://127.0.0.1:${(await freePorts(1))[0]}`;
+  a.configure({ 'listen-client-urls': url, 'advertise-client-urls': url });
+  await assertNoAlarm(a, ['not-loaded']);
+  const { code, output } = await a.shell(`etcdkit backup ${site.folder}/backups --root ${a.root}`);
+  assert.equal(code, 0, output);
+});
+
 test('renews a certificate before it replaces a wiped member', { skip: fullOnly || skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6');
   const [a] = site.nodes;

@@ -95,6 +95,7 @@ const CHECKS = [
     'nested-restore',
     'entries-lost',
   ],
+  ['not-loaded', 'warning', settings.checkUnloadedPorts],
   ['peer-down', 'warning', membership.checkPeers, ...IDENTITY, ...CERTIFICATES, 'no-quorum'],
   ['clock-skew', 'warning', membership.checkClocks],
   ['certificate-expiring', 'warning', tls.checkComingExpiry, 'certificate-expired'],
@@ -146,7 +147,8 @@ function runChecks(facts: HostFacts): Diagnosis {
       const { isWarning, isCurrent, ...fault } = result;
       const isLatent = effect === 'start' ? serves && !isCurrent : isUnloaded(facts, id, check);
       const summary = isLatent ? `etcd may fail at its next start: ${fault.summary}` : fault.summary;
-      (isWarning || isLatent || effect === 'warning' ? warnings : causes).push({
+      const isHarmless = isWarning || isLatent || (effect === 'warning' && !isCurrent);
+      (isHarmless ? warnings : causes).push({
         id,
         ...fault,
         summary,

@@ -18,7 +18,13 @@ import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { PKI } from '../readers/static-pod.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
-import { type MachineFacts, readHostVersion, readMachine, readRunningHost } from './machine.ts';
+import {
+  type MachineFacts,
+  readHostVersion,
+  readMachine,
+  readRunningHost,
+  withLoadedPorts,
+} from './machine.ts';
 import {
   type ProbeAccess,
   askClientPort,
@@ -206,14 +212,15 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const mayRun =
     machine !== undefined &&
     (machine.pid !== undefined || machine.portHolders.some(({ pid }) => pid === undefined));
-  const ownPeer = mayRun ? askOwnPeerPort(host, access.peer) : undefined;
+  const serving = withLoadedPorts(host, local.loaded?.host);
+  const ownPeer = mayRun ? askOwnPeerPort(serving, access.peer) : undefined;
   const known = { host, data, ownUrls, storedUrls, callerUrls: machine?.callerUrls ?? [], ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
   const [version, runs, own, { peers, registered }] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
-    mayRun ? askOwn(host, access.client) : {},
+    mayRun ? askOwn(serving, access.client) : {},
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
   ]);
   const answers: HostFacts['own'] = { ...own, peer: await ownPeer };

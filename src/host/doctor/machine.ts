@@ -25,7 +25,8 @@ import {
 import { readMemberProcess } from '../readers/process.ts';
 import { apiServerOf } from '../readers/static-pod.ts';
 import { Root } from '../root.ts';
-import { settingList, settingText } from '../settings/launch.ts';
+import type { ServeFlag } from '../settings/flags.ts';
+import { type EtcdSettings, settingList, settingText } from '../settings/launch.ts';
 
 const LISTEN_FLAGS = [
   'listen-peer-urls',
@@ -33,6 +34,7 @@ const LISTEN_FLAGS = [
   'listen-client-http-urls',
   'listen-metrics-urls',
 ] as const;
+const PORT_FLAGS = [...LISTEN_FLAGS, 'advertise-client-urls'] as const;
 const ELF_MAGIC = '\x7fELF';
 const PROGRAM_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
 
@@ -203,6 +205,27 @@ export function readRunningHost(pid: number): Host | undefined {
     throw error;
   }
 }
+
+/** Returns the flags of ports that were edited since the start of the running etcd. */
+export function listUnloadedPorts({ settings }: Host, running: Host): ServeFlag[] {
+  const textOf = (of: EtcdSettings, flag: ServeFlag): string => settingList(of, flag).toSorted().join();
+  return PORT_FLAGS.filter((flag) => textOf(settings, flag) !== textOf(running.settings, flag));
+}
+
+/** Returns the host with the ports of its running etcd, which ignores later edits of its settings. */
+export function withLoadedPorts(host: Host, running: Host | undefined): Host {
+  const values = new Map(host.settings.values);
+  for (const flag of running ? listUnloadedPorts(host, running) : []) {
+    const loaded = running!.settings.values.get(flag);
+    if (loaded) values.set(flag, loaded);
+    else values.delete(flag);
+  }
+  return { ...host, settings: { ...host.settings, values } };
+}
+
+/** Returns whether an etcd other than the known process has a port of this member. */
+export const hasMemberOnPorts = (machine: MachineFacts | undefined): boolean =>
+  machine?.portHolders.some(({ isMember }) => isMember) ?? false;
 
 /** Returns whether a process is an etcd with the data directory and the peer port of the host's. */
 function hasSameSettings(pid: number, host: Host): boolean {

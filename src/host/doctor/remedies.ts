@@ -21,6 +21,7 @@ import {
   urlOfNamesake,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
+import { hasMemberOnPorts } from './machine.ts';
 
 export interface RemedyStep {
   text: string;
@@ -38,8 +39,14 @@ function hostFlags(host: Host): string {
 
 export const doctorCommand = ({ host }: HostFacts): string => `etcdkit doctor${hostFlags(host)}`;
 
+/** Peers are not asked about the files of another machine. */
+const askPeerText = (facts: HostFacts): string =>
+  facts.host.root.isForeign
+    ? 'run etcdkit doctor on the host of one'
+    : `run ${doctorCommand(facts)} --peer with the peer URL of one`;
+
 export const askPeerStep = (facts: HostFacts): RemedyStep =>
-  step(`If this member has or had peers, run ${doctorCommand(facts)} --peer with the peer URL of one.`);
+  step(`If this member has or had peers, ${askPeerText(facts)}.`);
 
 /** Returns the start of a `ctl` command for these endpoints, or else for this member. */
 export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = []): string {
@@ -83,7 +90,7 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   const start = facts.host.service?.start.join('; ') ?? 'its usual command';
   return [
     step(
-      `Do not start etcd yet: it has no WAL, so it would found a new cluster. If it had peers, run ${doctorCommand(facts)} --peer with the peer URL of one. If all data is lost, follow docs/recovery/all-members-gone.md. Only for a new, empty cluster, run: ${start}`,
+      `Do not start etcd yet: it has no WAL, so it would found a new cluster. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Only for a new, empty cluster, run: ${start}`,
     ),
   ];
 }
@@ -188,7 +195,7 @@ export function strandedWalSteps({ strandedWalDir, host }: HostFacts): RemedySte
 
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */
 export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] {
-  if (facts.machine?.portHolders.some(({ isMember }) => isMember))
+  if (hasMemberOnPorts(facts.machine))
     return [
       step('Keep this member in the cluster: the etcd on its ports may be this member, with other files.'),
     ];
@@ -282,15 +289,12 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
     ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
     ...urls.map((url) => `${name}=${url}`),
   ];
-  const changes = new Map<ServeFlag, string | undefined>([
-    ['initial-cluster-state', 'existing'],
-    ['initial-advertise-peer-urls', urls.join(',')],
-    ['force-new-cluster', undefined],
-  ]);
+  const changes = new Map<ServeFlag, string | undefined>([['initial-cluster-state', 'existing']]);
+  if (!isAdvertised) changes.set('initial-advertise-peer-urls', urls.join(','));
   const sorted = (items: readonly string[]): string => items.toSorted().join(',');
   if (sorted(settingList(settings, 'initial-cluster')) !== sorted(listed))
     changes.set('initial-cluster', sorted(listed));
-  if (!settings.values.has('force-new-cluster')) changes.delete('force-new-cluster');
+  if (settings.values.has('force-new-cluster')) changes.set('force-new-cluster', undefined);
 
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   // By default, a cluster admits one learner at a time.

@@ -12,6 +12,7 @@ import { apiServerOf } from './static-pod.ts';
 const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
   (at) => `${at}/systemd/system`,
 );
+const MAIN_UNIT = 'etcd.service';
 /** Programs that run their arguments with another priority or on other cores. */
 const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
 const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+/gs;
@@ -40,6 +41,15 @@ export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
   // An alias is a link to its unit.
   const idOf = (host: Host): string => `${root.read(host.source)} ${dataDirOf(host)}`;
   return hosts.filter((host, at) => hosts.findIndex((other) => idOf(other) === idOf(host)) === at);
+}
+
+/** Returns the program through which `etcd.service` starts etcd, such as docker, if that unit exists. */
+export function launcherOfUnit(root: Root): { source: string; program: string } | undefined {
+  const paths = filesOf(root, MAIN_UNIT);
+  const [program] = wordsOf(directivesOf(root, MAIN_UNIT, paths).get('ExecStart')?.at(-1) ?? '');
+  return program === undefined || isEtcdProgram(program)
+    ? undefined
+    : { source: paths[0]!, program: basename(program) };
 }
 
 function readUnit(root: Root, name: string): Host | undefined {

@@ -12,7 +12,7 @@ export interface HostFault {
   avoid?: string;
   /** Set if the fault does no harm now, although the check usually finds causes. */
   isWarning?: boolean;
-  /** Set if the fault does harm now, although the check usually finds what prevents a start. */
+  /** Set if the fault does harm now, although the check usually finds a warning or what prevents a start. */
   isCurrent?: boolean;
 }
 

@@ -6,7 +6,7 @@ import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
 import { clustersOf, knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import type { Holder } from '../machine.ts';
+import { hasMemberOnPorts, type Holder } from '../machine.ts';
 import { createSteps, type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
@@ -26,8 +26,7 @@ export const withoutMachine = ({ host }: HostFacts): CheckResult =>
 export const checkPermissions: HostCheck = (facts) => {
   const { host, denials } = facts;
   // With peers, the remedy for the lost data creates the directory.
-  const isAlone =
-    clustersOf(facts).length === 0 && !facts.machine?.portHolders.some(({ isMember }) => isMember);
+  const isAlone = clustersOf(facts).length === 0 && !hasMemberOnPorts(facts.machine);
   if (denials.length === 0 && facts.uncreatable.length > 0 && isAlone)
     return {
       summary: 'the user of etcd may not create its directory',

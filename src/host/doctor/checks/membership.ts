@@ -23,6 +23,7 @@ import {
   urlOfNamesake,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
+import { hasMemberOnPorts } from '../machine.ts';
 import { isUnspecified } from '../machine.ts';
 import {
   askPeerStep,
@@ -82,12 +83,24 @@ export const checkClusterId: HostCheck = (facts) => {
   };
 };
 
+/** Peers call a lost member several times a second. */
+const FOREIGN_REQUEST_AGE_MS_MAX = 60_000;
+
 /** The first node of kubeadm names no peers, so it founds a cluster whenever it starts without its data. */
 export const checkNewCluster: HostCheck = (facts) => {
   const { host, data, times } = facts;
   const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
-  if (host.kind !== 'kubeadm' || !data.isBootstrapped || !isLate || knownMembersOf(facts).length > 1)
-    return undefined;
+  if (!data.isBootstrapped || knownMembersOf(facts).length > 1) return undefined;
+  const avoid = 'Do not join other members to this one, and do not let a backup of it replace an older one.';
+  if (facts.nowMs - (facts.runs.at(-1)?.foreignRequestMs ?? Number.NaN) < FOREIGN_REQUEST_AGE_MS_MAX)
+    return {
+      summary: 'this member has founded a cluster of its own, but another cluster still calls it',
+      proof: ['it is the only member, and its log has "request cluster ID mismatch" in the last minute'],
+      steps: [askPeerStep(facts)],
+      avoid,
+      isCurrent: true,
+    };
+  if (host.kind !== 'kubeadm' || !isLate) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
   );
@@ -95,7 +108,7 @@ export const checkNewCluster: HostCheck = (facts) => {
     summary: 'this member has probably lost its data, and has founded an empty cluster',
     proof: [`its WAL was created at ${founded}, but ${host.source} has not changed since ${changed}`],
     steps: [askPeerStep(facts), step('If it had none, follow docs/recovery/all-members-gone.md.')],
-    avoid: 'Do not join other members to this one, and do not let a backup of it replace an older one.',
+    avoid,
   };
 };
 
@@ -165,7 +178,7 @@ export const checkRemoval: HostCheck = (facts) => {
 export const checkWipedData: HostCheck = (facts) => {
   const { data, host } = facts;
   // That etcd may be this member, which still runs on the data directory of its earlier settings.
-  if (facts.machine?.portHolders.some(({ isMember }) => isMember)) return undefined;
+  if (hasMemberOnPorts(facts.machine)) return undefined;
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
   if (!cluster) return withoutPeers(facts);

@@ -12,6 +12,7 @@ import { settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
 import { knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
+import { listUnloadedPorts } from '../machine.ts';
 import {
   changeSteps,
   ctlCommand,
@@ -228,5 +229,18 @@ export const checkForcedCluster: HostCheck = (facts) => {
     steps: changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed)),
     avoid: 'Do not restart etcd before the setting is removed.',
     isWarning: memberCount === 1,
+  };
+};
+
+export const checkUnloadedPorts: HostCheck = ({ host, loaded }) => {
+  const flags = loaded ? listUnloadedPorts(host, loaded.host) : [];
+  if (flags.length === 0) return undefined;
+  const valueIn = ({ settings }: Host, flag: ServeFlag): string => settingText(settings, flag) || 'none';
+  return {
+    summary: 'etcd will use other ports after its next start',
+    proof: flags.map(
+      (flag) => `${flag} is now ${valueIn(host, flag)}, but it runs with ${valueIn(loaded!.host, flag)}`,
+    ),
+    steps: [step(`Unless that is intended, undo the edit in ${settingsPlace(host)}.`)],
   };
 };
