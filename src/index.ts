@@ -67,6 +67,7 @@ export {
   listDeletions,
   listEvents,
   measureSpace,
+  type KubeObject,
   type ObjectOptions,
   type ReportOptions,
   type SpaceOptions,

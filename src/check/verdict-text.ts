@@ -1,12 +1,21 @@
 /** The verdict of `verify` in words, for the text and the HTML report. */
+import { basename } from 'node:path';
+import type { Finding } from '../errors.ts';
 import { isDirectoryKind } from '../member/paths.ts';
 import { VERSIONS } from '../store/versions.ts';
 import type { VerifyReport } from './report.ts';
 
+const isMemberKind = ({ kind }: Pick<VerifyReport, 'kind'>): boolean =>
+  kind !== 'unknown' && isDirectoryKind(kind);
+
+/** etcd reads every page of its tree at its start, and bbolt asserts that each has its own id. */
+const stopsBolt = ({ code, where }: Finding): boolean =>
+  code === 'bolt.page.id' && (where.page ?? 0) > 1 && basename(where.file ?? '') === 'db';
+
 /** Returns the facts that limit the use of an undamaged input. */
 export function verdictLimitsOf({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
   if (verdict !== 'GOOD' && verdict !== 'GOOD with notes') return [];
-  const isMember = kind !== 'unknown' && isDirectoryKind(kind);
+  const isMember = isMemberKind({ kind });
   const alarms = (facts.alarms ?? []).map((alarm) =>
     alarm === 'NOSPACE'
       ? `read-only${isMember ? '' : ' after a restore'} (NOSPACE)`
@@ -30,5 +39,11 @@ export function describeVerifyVerdict(report: VerifyReport): string {
   const cannotStart =
     verdict === 'DAMAGED' &&
     VERSIONS.every((one) => starts.some(({ version, obstacle }) => version === one && obstacle));
-  return `${verdict}${cannotStart ? ', etcd cannot start from it' : ''}${alarms}`;
+  const panics = verdict === 'DAMAGED' && isMemberKind(report) && report.findings.some(stopsBolt);
+  const effect = cannotStart
+    ? ', etcd cannot start from it'
+    : panics
+      ? ', etcd will probably panic at its start'
+      : '';
+  return `${verdict}${effect}${alarms}`;
 }

@@ -15,7 +15,7 @@ export async function withNewestBackup(
   error: ToolError,
   { path, operands, flags, command: definition }: CommandLine,
 ): Promise<ToolError> {
-  const [directory = ''] = operands;
+  const [directory = '', ...others] = operands;
   const list = await listBackups(directory, {}, plainContext());
   const backups = list.backups.filter(({ sizeBytes }) => sizeBytes !== undefined);
   const newest = list.isFolder ? newestBackupOf({ ...list, backups }) : undefined;
@@ -24,7 +24,13 @@ export async function withNewestBackup(
   const words = flags
     .filter(({ name }) => !['json', 'password'].includes(name) && !definition?.flags[name]?.isOperand)
     .map(({ name, value }) => argument(`${flagText(name)}=${name === 'user' ? value.split(':')[0] : value}`));
-  const command = ['etcdkit', ...path, pathArgument(newest.path), ...words].join(' ');
+  const command = [
+    'etcdkit',
+    ...path,
+    pathArgument(newest.path),
+    ...others.map((one) => argument(one)),
+    ...words,
+  ].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   const isSuspect = FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
   const doubt = isSuspect

@@ -4,17 +4,18 @@ import type { StoredSchema } from '../ops/inspect/kv/schema.ts';
 import type { CommandCall } from './command.ts';
 import type { ExitStatus } from './exit.ts';
 import { DamageReport } from './print/damage.ts';
-import { openList } from './print/list.ts';
+import { openLabeledList } from './print/list.ts';
 import type { ReportEntry } from './print/report.ts';
 import type { SHARED_FLAGS } from './shared-flags.ts';
 
-/** Reads the schema of the input and prints the entries that `entriesOf` returns for it. */
+/** Reads the schema of the input and prints the entries that `entriesOf` returns for it. `noun` names one. */
 export async function printSchemaList(
   call: CommandCall<Pick<typeof SHARED_FLAGS, 'wal-dir'>>,
+  noun: string,
   entriesOf: (schema: StoredSchema, report: FindingSink) => readonly ReportEntry[],
 ): Promise<ExitStatus> {
-  const list = openList(call);
   const path = call.operands[0]!;
+  const list = openLabeledList(call, `found no ${noun} in ${path}`);
   const damage = new DamageReport();
   const options = { walDir: call.flags['wal-dir'], report: damage.sink };
   const { readSchema } = await import('../ops/inspect/kv/schema.ts');

@@ -163,8 +163,8 @@ export interface RestoreKeysOptions extends MemberOptions, PointOptions, Connect
   previewRev?: number | undefined;
   /** Treatment of keys that have a lease. Required if there are any. */
   leases?: 'recreate' | 'drop' | undefined;
-  /** Path of the file to which each write is appended, with the value that it has replaced. */
-  record: string;
+  /** Path of the file to which each write is appended, with the value that it has replaced. A dry run needs none. */
+  record?: string | undefined;
   /** Makes only the preview. */
   dryRun?: boolean | undefined;
 }
@@ -188,7 +188,7 @@ export async function restoreKeys(
   const own = {
     range: scanRangeOfKey(key, options),
     server: required('endpoints', serverOf(options)),
-    record: required('record', options.record),
+    record: isDryRun ? (options.record ?? '') : required('record', options.record),
     until: untilOf(options, context),
   };
   return await keys.restoreKeys(

@@ -204,14 +204,40 @@ export interface KubeOptions extends MemberOptions, DamageOptions {
 
 /** The flags of `k8s get`. */
 export interface ObjectOptions extends KubeOptions, PointOptions {
+  /** Name of the object. Defaults to all names. */
+  name?: string | undefined;
   /** Label selector, such as `app=web,tier!=cache`. */
   selector?: string | undefined;
 }
 
+/** A Kubernetes object as JSON. The other fields depend on its kind. */
+export type KubeObject = JsonObject & {
+  apiVersion?: string;
+  kind?: string;
+  metadata: JsonObject & {
+    name?: string;
+    namespace?: string;
+    labels?: Record<string, string>;
+    annotations?: Record<string, string>;
+    /** The revision of the last change, in decimal. */
+    resourceVersion: string;
+  };
+};
+
 function objectsOf(options: ObjectOptions, context: CallContext, sink: FindingSink): ObjectsOptions {
-  const { kind, namespace, encryptionConfig, registryPrefix, walDir, selector, rev: revision } = options;
+  const {
+    kind,
+    name,
+    namespace,
+    encryptionConfig,
+    registryPrefix,
+    walDir,
+    selector,
+    rev: revision,
+  } = options;
   return {
     kind,
+    name,
     namespace,
     encryptionConfig,
     registryPrefix,
@@ -231,11 +257,11 @@ export function getObjects(
   input: string,
   options: ObjectOptions = {},
   context: CallContext = {},
-): AsyncIterable<JsonObject> {
+): AsyncIterable<KubeObject> {
   assertCall('getObjects', [input], options, context);
   return listing(options, (give, sink) =>
     eachServedObject(input, objectsOf(options, context, sink), contextOf(options, context), ({ object }) =>
-      give(object),
+      give(object as KubeObject),
     ),
   );
 }

@@ -78,7 +78,7 @@ const KUBE = {
   encryptionConfig: TEXT,
   registryPrefix: TEXT,
 };
-const OBJECTS = { ...KUBE, ...AT_POINT, selector: TEXT };
+const OBJECTS = { ...KUBE, ...AT_POINT, name: TEXT, selector: TEXT };
 
 export const SCHEMAS = {
   verifySnapshot: { ...MEMBER, ...CONNECTION, quick: SWITCH, layers: listWith(oneOf(...LAYERS), 1) },

@@ -96,14 +96,15 @@ describe('bbolt', { skip }, () => {
       writeFileSync(path, bytes);
       const theirs = await bbolt(['check', path]);
       const expected = theirs.stdout.split('\n').filter(isFinding).map(withoutPanic);
-      const { stdout, exitCode } = await program.run(['db', 'check', path]);
+      const { stdout, exitCode } = await program.run(['db', 'check', path, '--compat=3.6']);
       const found = stdout.toString().split('\n');
       assert.deepEqual(
         found.filter((line) => expected.includes(line)),
         expected,
         name,
       );
-      assert.equal(exitCode, 3, name);
+      assert.notEqual(exitCode, 0, name);
+      assert.equal((await program.run(['db', 'check', path])).exitCode, 3, name);
     }
   });
 

@@ -196,7 +196,7 @@ describe("our output for a backup matches etcdctl's for its server", { skip }, (
         ['member', 'list'],
         ['member', 'list', '-w', 'table'],
       ],
-      ([, , ...args]) => ['member', 'ls', backup, ...args],
+      ([, , ...args]) => ['member', 'ls', backup, '--compat=3.6', ...args],
     );
     const parts = [
       ['auth', 'status'],

@@ -50,7 +50,7 @@ export const du = defineCommand({
   summary: 'Show disk usage by prefix, and the size after a defragmentation',
   detail:
     'Reads the database once, without locking or changing it. The rows account for every byte of the file, and --verbose prints their sum. Live data is the latest record of each existing key; history is the data that a compaction removes. The size after a defragmentation is estimated to within 1%, both for etcdkit and for etcd, which leaves room in its pages. A running etcd preallocates up to 16 MB more.',
-  operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
+  operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['du backup.db', 'show the largest prefixes, history and free space'],

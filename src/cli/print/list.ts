@@ -3,7 +3,7 @@
  * `table` format takes its column widths from the first entries.
  */
 import type { CommandCall } from '../command.ts';
-import { writeBuffered } from '../output.ts';
+import { writeBuffered, writeNotice } from '../output.ts';
 import { terminalOf } from '../terminal.ts';
 import { Columns } from './columns.ts';
 import { printFields } from './fields.ts';
@@ -39,6 +39,21 @@ export function openList(
   return new TableList((first) => new Columns(first, width));
 }
 
+/**
+ * Returns a printer for a short list of members, leases or the like. Its text has headings, and its cells are never
+ * truncated. `emptyText` goes to stderr if there is no entry. With `--compat`, the text has the form of etcdctl.
+ */
+export function openLabeledList(
+  call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
+  emptyText: string,
+): ListPrinter {
+  if (formatOf(call) !== 'simple' || call.style.compat) return openList(call);
+  return new TableList(
+    (first) => new Columns(first),
+    () => writeNotice(emptyText),
+  );
+}
+
 type Opener = (call: Pick<CommandCall, 'style' | 'environment'>) => ListPrinter;
 
 const PRINTERS: Record<Format, Opener> = {
@@ -72,11 +87,13 @@ class JsonList implements ListPrinter {
 
 class TableList implements ListPrinter {
   readonly #layOut: (first: readonly ReportEntry[]) => TableLayout;
+  readonly #onEmpty: (() => void) | undefined;
   #waiting: ReportEntry[] = [];
   #table: TableLayout | undefined;
 
-  constructor(layOut: (first: readonly ReportEntry[]) => TableLayout) {
+  constructor(layOut: (first: readonly ReportEntry[]) => TableLayout, onEmpty?: () => void) {
     this.#layOut = layOut;
+    this.#onEmpty = onEmpty;
   }
 
   add(entry: ReportEntry): boolean {
@@ -92,9 +109,9 @@ class TableList implements ListPrinter {
     return writeBuffered(text);
   }
 
-  /** Finishes the table. An empty list prints nothing, because the columns are taken from the entries. */
+  /** Finishes the table. An empty list has no headings, because the columns are taken from the entries. */
   end(): void {
-    if (!this.#table && this.#waiting.length === 0) return;
+    if (!this.#table && this.#waiting.length === 0) return this.#onEmpty?.();
     if (!this.#table) this.#begin();
     writeBuffered(this.#table!.foot());
   }

@@ -6,6 +6,7 @@ import type { ClusterMatch, Layer, LayerReport, VerifyReport } from '../../check
 import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { describeOrigin, type Origin } from '../../store/schema/origin.ts';
+import { VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../flags.ts';
 import { findingJson, findingLines, groupFindings } from './findings.ts';
 import type { ReportEntry } from './report.ts';
@@ -32,7 +33,7 @@ export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boo
     headLine(path, describeVerifyVerdict(report)),
     isRead ? summaryLine(report) : '',
     origin ? originLine(origin, { isVerbose }) : '',
-    cluster ? labeledLine('cluster', describeCluster(cluster)) : '',
+    cluster && (isVerbose || !isPlainMatch(report)) ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
   const next = nextLines(report);
   if (isVerbose) return head + everyFinding(report) + (isRead ? accountLines(report) : '') + next;
@@ -73,8 +74,13 @@ function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): strin
   return labeledLine(label, parts.filter(Boolean).join(', '));
 }
 
+/** Returns whether the comparison with the cluster is as expected, so that it needs no line of its own. */
+function isPlainMatch({ cluster, damageCount }: VerifyReport): boolean {
+  return cluster?.isSame === true && cluster.revisionsBehind >= 0 && damageCount === 0;
+}
+
 function checkedLines(report: VerifyReport): string {
-  const { kind, layers } = report;
+  const { kind, layers, cluster } = report;
   const hasLayer = (layer: Layer): boolean =>
     layer === 'file' ? kind === 'backup' : layer !== 'log' || (kind !== 'backup' && kind !== 'database');
   const namesOf = (isChecked: boolean): string =>
@@ -83,7 +89,10 @@ function checkedLines(report: VerifyReport): string {
       .map(({ layer }) => LAYER_NAMES[layer])
       .join(', ');
   const rest = namesOf(false) && `; not checked: ${namesOf(false)}`;
-  return labeledLine('checked', `${namesOf(true) || 'size'}${rest}`) + uncoveredLine(report);
+  const match = isPlainMatch(report)
+    ? `, same cluster (${plural(cluster!.revisionsBehind, 'revision')} behind it)`
+    : '';
+  return labeledLine('checked', `${namesOf(true) || 'size'}${match}${rest}`) + uncoveredLine(report);
 }
 
 function startLines({ starts }: VerifyReport): string {
@@ -94,7 +103,8 @@ function startLines({ starts }: VerifyReport): string {
       .join(', '),
   );
   if (able) return labeledLine('starts', `with etcd ${able}${unable && `; not with ${unable}`}`);
-  return unable ? labeledLine('obstacle', starts.at(-1)!.obstacle!) : '';
+  if (starts.length < VERSIONS.length) return unable ? labeledLine('starts', `not with etcd ${unable}`) : '';
+  return labeledLine('obstacle', starts.at(-1)!.obstacle!);
 }
 
 /** A directory gets one line for each kind of note. A backup gets one in all, so that a nightly check stays short. */

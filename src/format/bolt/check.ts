@@ -155,7 +155,11 @@ export class PageChecker {
   protected checkHeader(page: Page, _range: KeyBounds): boolean {
     const { flags, id } = page;
     if (page.selfId !== id) {
-      this.found('bolt.page.id', page, `page ${id} has a header with id ${page.selfId}`);
+      this.found(
+        'bolt.page.id',
+        page,
+        `page ${id} is ${page.selfId === 0 ? 'zeroed or overwritten' : `overwritten: its header has id ${page.selfId}`}`,
+      );
       return false;
     }
     if (flags !== PAGE_BRANCH && flags !== PAGE_LEAF) {

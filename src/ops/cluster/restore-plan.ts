@@ -94,7 +94,7 @@ export async function makePlan(
   }
   if (plan.actions.length > 0) return plan;
   throw new ToolError('bolt.not-found', `${path} has no such key at revision ${sourceRevision}`, {
-    hint: 'add --prefix for all keys with this prefix, or --until before-delete:KEY for a deleted key',
+    hint: 'a prefix needs --prefix, and a key that was deleted by then needs --until before-delete:KEY',
   });
 }
 

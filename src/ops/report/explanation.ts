@@ -37,7 +37,8 @@ export function explainSpace(
     return markup`Data other than keys, such as leases, takes ${share(otherBytes)}. ${forecastText(space)}`;
   const [bytes, words] = uses.sort(([a], [b]) => b - a)[0]!;
   const prefix =
-    rows[0] &&
+    rows[0] !== undefined &&
+    bytesOf(rows[0]) >= KEY_SHARE_MIN.full * bytesOf(total) &&
     markup` The largest prefix is <code>${redaction.name('prefix', rows[0].name)}</code>, with ${sizeData(bytesOf(rows[0]))}.`;
   return markup`${words} ${share(bytes)}.${prefix} ${forecastText(space)}`;
 }

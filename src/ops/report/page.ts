@@ -48,10 +48,12 @@ export function renderPage(
   if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
   if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
   const isFull = verified.facts.alarms?.includes('NOSPACE') ?? false;
-  const damage = verified.findings.find(countsAsDamage);
-  const explanation = damage
-    ? markup`The first finding: ${redaction.finding(damage).message}.`
-    : typeof space === 'object' && explainSpace(space, { isFull }, redaction);
+  const firstFindingOf = (report: VerifyReport): Content => {
+    const damage = report.findings.find(countsAsDamage);
+    return damage !== undefined && markup`The first finding: ${redaction.finding(damage).message}.`;
+  };
+  const explanation =
+    firstFindingOf(verified) || (typeof space === 'object' && explainSpace(space, { isFull }, redaction));
   // A good second input is described in the section on the differences.
   const isRemarkable = other && other.verified.damageCount + verdictLimitsOf(other.verified).length > 0;
   const inputs = isRemarkable ? [verified, other.verified] : [verified];
@@ -63,7 +65,7 @@ export function renderPage(
     <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
     ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
-    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}.`))}${facts(verified)}
+    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}. ${firstFindingOf(one)}`))}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}

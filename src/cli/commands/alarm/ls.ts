@@ -21,7 +21,7 @@ export const ls = defineCommand({
 });
 
 function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  return printSchemaList(call, ({ state }) =>
+  return printSchemaList(call, 'alarm', ({ state }) =>
     state.alarms.map(({ memberId, alarm }) => [
       { json: 'memberID', field: 'MemberID', column: 'member id', value: memberId, cell: formatId(memberId) },
       { json: 'alarm', field: 'AlarmType', column: 'alarm', value: ALARM_NAMES[alarm] ?? alarm },

@@ -25,7 +25,7 @@ export const deleted = defineCommand({
   summary: 'List deleted Kubernetes objects, and the command that brings them back',
   detail:
     'Lists the deletions since the last compaction by time, namespace and kind. The API server compacts every five minutes, so be quick: the input may be the directory of a running member. Events and leases are listed only if they are named as the kind. A time with ~ is that of a write nearby.',
-  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, upstream: 'own' },
+  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last hour'],

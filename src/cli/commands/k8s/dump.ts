@@ -30,7 +30,7 @@ export const dump = defineCommand({
   summary: 'Print Kubernetes objects with their storage metadata',
   detail:
     'Prints one JSON line per object: key, apiVersion, kind, namespace, name, revisions, version, lease, encoding and the stored object.',
-  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, upstream: 'own' },
+  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s dump backup.db > objects.jsonl', 'dump all objects for jq'],

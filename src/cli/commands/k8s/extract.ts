@@ -45,7 +45,7 @@ export const extract = defineCommand({
   summary: 'Write Kubernetes objects as manifests, one file each',
   detail:
     'The directory must be absent or empty, and appears only when all its files are written. File names sort in the order that kubectl apply -f needs. With --apply-ready, manifests keep only the fields needed to create the object, and objects that the cluster generates are skipped and reported. Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
-  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, upstream: 'own' },
+  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   required: ['output'],
   examples: [

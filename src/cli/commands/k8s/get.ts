@@ -40,7 +40,7 @@ export const get = defineCommand({
   summary: 'Print Kubernetes objects, as kubectl does',
   detail:
     'Prints the object as the API server served it at that revision. An encrypted object needs --encryption-config. Without a name, lists the objects of that kind as k8s ls does, or with --output prints them as a List.',
-  operands: { usage: '<file|dir> <kind> [name]', min: 1, max: 3, upstream: 'own' },
+  operands: { usage: '<file|dir> <kind> [name]', min: 1, max: 3, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s get backup.db deploy web -n shop', 'print a deployment as YAML'],

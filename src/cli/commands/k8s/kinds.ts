@@ -23,7 +23,7 @@ export const kinds = defineCommand({
   name: 'k8s kinds',
   summary: 'Show the count and size of Kubernetes objects by kind',
   detail: 'Lists the largest kinds first, with their stored API versions.',
-  operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
+  operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s kinds backup.db', 'count the objects in a backup'],

@@ -29,7 +29,7 @@ export const ls = defineCommand({
   summary: 'List Kubernetes objects in a backup, database or data directory',
   detail:
     'KIND is written as for kubectl: pods, po, deploy, pods,svc, widgets.example.com, all. Without it, every object is listed with the revision that last wrote it. For deleted objects, reports when they were deleted and the last revision that has them.',
-  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, upstream: 'own' },
+  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s ls backup.db', 'list all objects'],

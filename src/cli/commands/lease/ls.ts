@@ -5,7 +5,7 @@ import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { shownText } from '../../print/go-text.ts';
-import { openList } from '../../print/list.ts';
+import { openLabeledList } from '../../print/list.ts';
 import type { ReportEntry, Item } from '../../print/report.ts';
 import { SHARED_FLAGS } from '../../shared-flags.ts';
 
@@ -30,8 +30,8 @@ export const ls = defineCommand({
 
 async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
-  const list = openList(call);
   const path = operands[0]!;
+  const list = openLabeledList(call, `found no lease in ${path}`);
   const damage = new DamageReport();
   const options = { hasKeys: flags.keys, walDir: flags['wal-dir'], report: damage.sink };
   const { listLeases } = await import('../../../ops/inspect/kv/leases.ts');

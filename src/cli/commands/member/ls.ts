@@ -23,7 +23,7 @@ export const ls = defineCommand({
 });
 
 function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  return printSchemaList(call, ({ state }) => [
+  return printSchemaList(call, 'member', ({ state }) => [
     // A member without a name has never started.
     ...state.members.map((member) => entryOf(member, member.name === '' ? 'unstarted' : 'started')),
     ...state.removedMembers.map((id) => entryOf({ ...NOTHING, id }, 'removed')),

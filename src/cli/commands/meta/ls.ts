@@ -25,7 +25,7 @@ export const ls = defineCommand({
 
 async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { storedFields } = await import('../../../ops/inspect/kv/meta.ts');
-  return printSchemaList(call, (schema, report) => storedFields(schema, report).map(entryOf));
+  return printSchemaList(call, 'metadata', (schema, report) => storedFields(schema, report).map(entryOf));
 }
 
 function entryOf(field: StoredField): ReportEntry {
