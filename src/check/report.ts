@@ -122,6 +122,8 @@ export interface ClusterMatch {
   isSame: boolean;
   /** The evidence for `isSame`. */
   reason: string;
+  /** Set if no key could be compared, so that only the member ids decide. */
+  isByMembers?: true;
   /** Current revision of the cluster. */
   revision: number;
   /** Number of revisions that the input lacks. It is negative if the cluster is behind the input. */

@@ -53,6 +53,14 @@ for (const [name, list] of Object.entries(LISTS)) {
   });
 }
 
+test('selects an object by its name', async () => {
+  const objects = await collect(getObjects(BACKUP, { kind: 'ns', name: 'default' }));
+  assert.deepEqual(
+    objects.map(({ metadata }) => metadata.name),
+    ['default'],
+  );
+});
+
 test('passes damage to onFinding instead of throwing it', async (t) => {
   const path = join(scratch(t), 'backup.db');
   writeFileSync(path, readFileSync(BACKUP).fill(0, 101 * 4096, 102 * 4096));

@@ -334,6 +334,24 @@ test('uses the ports of the running etcd after an edit', { skip: fullOnly || ski
   assert.equal(code, 0, output);
 });
 
+for (const layout of LAYOUTS)
+  test(
+    `continues with the last member after a lost quorum, with ${layout}`,
+    { skip: fullOnly || skip },
+    async (t) => {
+      const site = await Site.start(t, layout, '3.6');
+      const [a] = site.nodes;
+      await succeeded(a.etcdctl('put', 'last', 'write'));
+      await HOST_FAULTS.find(({ id }) => id === 'no-quorum')!.cause(a, site);
+      const commands = (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!.match(/^ {5}\S.*/gm)!;
+      const { code, stdout, output } = await a.shell(commands.join('\n'));
+      assert.equal(code, 0, output);
+      await runAsPrinted(a, stdout.split(/^next steps/m)[1]!, 7);
+      await a.untilServing();
+      assert.match(String((await a.etcdctl('get', 'last')).stdout), /write/);
+    },
+  );
+
 test('renews a certificate before it replaces a wiped member', { skip: fullOnly || skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6');
   const [a] = site.nodes;

@@ -292,12 +292,13 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
     const verify = (): string => {
       const { stdout, exitCode } = runProgram(['snapshot', 'verify', backup, '--endpoints', source.endpoint]);
       assert.equal(exitCode, 0, stdout);
+      assert.ok(stdout.trimEnd().split('\n').length <= 6, stdout);
       return stdout;
     };
     await putAll(source, { 'few/absent': 'later', later: '1' });
-    assert.match(verify(), /cluster +of the cluster .* keys are unchanged\), 2 revisions behind/);
+    assert.match(verify(), /same cluster \(2 revisions behind\)/);
     await ask(source, ['del', '', '--prefix']);
-    assert.match(verify(), /cluster +of the cluster .* member ids match\), 3 revisions behind/);
+    assert.match(verify(), /same member ids \(3 revisions behind\)/);
   });
 
   test('snapshot verify exits with 1 for another cluster, also if that has the same keys', async (t) => {

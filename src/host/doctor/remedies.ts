@@ -5,6 +5,7 @@
 import { dirname, join } from 'node:path';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
 import { dataDirOf, type Host, isRancher, settingPath } from '../host.ts';
 import type { ServeFlag } from '../settings/flags.ts';
@@ -326,9 +327,18 @@ export function recoverSteps(facts: HostFacts): RemedyStep[] {
       'Save what is left. Add any backups to the command. If it exits with 3, read what is lost, and go on',
       `etcdkit recover ${dataDir}${flags} -o rescued.db`,
     ),
-    step(
-      'Restore it. The output has the remaining steps',
-      `etcdkit restore rescued.db --all-members out --old-data-dir ${dataDir}${hostFlags(facts.host)}`,
-    ),
+    restoreStep(facts),
   ];
+}
+
+/** Returns the step that restores `rescued.db`, for these members or else for all of the old ones. */
+export function restoreStep({ host }: HostFacts, members?: readonly Member[]): RemedyStep {
+  const listed = members?.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`));
+  // k3s and RKE2 restore a single member by themselves.
+  const cluster =
+    listed?.length && !isRancher(host) ? ` --initial-cluster ${argument(listed.join(','))}` : '';
+  return step(
+    `Restore it${members ? ' as a new cluster of the remaining members' : ''}. The output has the remaining steps`,
+    `etcdkit restore rescued.db --all-members out --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
+  );
 }

@@ -136,7 +136,7 @@ function sampleOf(directory: KeyDirectory, { rows }: State): KeyValue[] {
   return sample.map((revision) => keyValue.decode(new Uint8Array(rows.get('key', revision)!)));
 }
 
-type Verdict = Pick<ClusterMatch, 'isSame' | 'reason'>;
+type Verdict = Pick<ClusterMatch, 'isSame' | 'reason' | 'isByMembers'>;
 
 /** Returns undefined if every key of the sample has changed since the backup. */
 function judgeByKeys(
@@ -162,5 +162,9 @@ function judgeByKeys(
 async function judgeByMembers(client: Client, { rows }: State): Promise<Verdict> {
   const live = (await client.call('MemberList', {})).members.map(({ id }) => id);
   const isSame = new Cluster(new Overlay(rows)).members().some(({ id }) => live.includes(id));
-  return { isSame, reason: `no sampled key is unchanged, and the member ids ${isSame ? 'match' : 'differ'}` };
+  return {
+    isSame,
+    isByMembers: true,
+    reason: `no sampled key is unchanged, and the member ids ${isSame ? 'match' : 'differ'}`,
+  };
 }

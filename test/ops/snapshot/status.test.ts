@@ -106,10 +106,10 @@ describe('rejects', () => {
       assert.rejects(snapshotStatus(path, context), (error: unknown) => {
         assert.ok(error instanceof CorruptError);
         assert.equal(error.code, 'bolt.page.id');
-        assert.match(error.message, /^the database is damaged: page \d has a header with id [^\n]+$/);
+        assert.match(error.message, /^the database is damaged: page \d is [^\n]*overwritten[^\n]*$/);
         assert.match(
           error.upstream!,
-          /^snapshot file integrity check failed\. \d+ errors found\.\npage \d: page \d has a header with id/,
+          /^snapshot file integrity check failed\. \d+ errors found\.\npage \d: page \d is .*overwritten/,
         );
         assert.deepEqual([error.where?.file, error.hint], [path, `etcdkit verify ${path}`]);
         return true;

@@ -81,8 +81,8 @@ export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: 
   const goal = earlier.isNeeded
     ? 'what it has dropped, or with its name another namespace'
     : 'a namespace that was deleted earlier';
-  const inputs = `an older backup${isLive ? ', and pass a stopped member or a copy of its directory' : ' or a data directory'}`;
-  const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. To rebuild ${goal}, add ${inputs}`;
+  const copy = isLive ? ' COPY is a stopped member, or a copy of this one from cp -a.' : '';
+  const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. If the next command cannot reach back that far, add an older backup or a data directory to its arguments.${copy} To rebuild ${goal}`;
   const [recover, extract] = earlier.commands;
   const single = stepLines(
     'For one object, put its key after before-delete:, such as /registry/secrets/NAMESPACE/NAME',

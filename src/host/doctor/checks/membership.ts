@@ -23,13 +23,13 @@ import {
   urlOfNamesake,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { hasMemberOnPorts } from '../machine.ts';
-import { isUnspecified } from '../machine.ts';
+import { hasMemberOnPorts, isUnspecified } from '../machine.ts';
 import {
   askPeerStep,
   ctlCommand,
   doctorCommand,
   loginSteps,
+  restoreStep,
   moveAsideSteps,
   promoteCommand,
   replaceSteps,
@@ -407,9 +407,18 @@ export const checkQuorum: HostCheck = (facts) => {
         `Run etcdkit doctor on the ${absent.length > 1 ? 'hosts' : 'host'} of ${absent.map(({ member }) => nameOfMember(member)).join(' and ')}. If etcd is healthy there, check the network and the firewall.`,
       ),
       step(
-        `Only if those members are lost for good, restore all members as in docs/recovery/quorum-lost.md. For that, stop etcd and write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
+        `Go on only if those members are lost for good, and cannot start again.${survivors && ` Stop etcd on ${survivors} too.`}`,
+      ),
+      ...stopSteps(facts),
+      step(
+        `Write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
         `${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} --keep-tail -o rescued.db`,
       ),
+      restoreStep(
+        facts,
+        voters.filter((one) => absent.every(({ member }) => member.id !== one.id)),
+      ),
+      step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
     ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.
