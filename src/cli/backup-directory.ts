@@ -3,7 +3,7 @@ import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
-import { doubtAboutNewest, FAILED_SUFFIX } from '../input/backup-name.ts';
+import { FAILED_SUFFIX } from '../input/backup-name.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 
@@ -33,9 +33,7 @@ export async function withNewestBackup(
   ].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   const isSuspect = FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
-  const doubt = isSuspect
-    ? `its newest file, ${newest.path}, is not a good backup`
-    : doubtAboutNewest(newest.path, backups);
+  const doubt = isSuspect ? `its newest file, ${newest.path}, is not a good backup` : list.doubt;
   return new ToolError(error.code, message, {
     hint: doubt
       ? `${doubt}; to list them: etcdkit verify ${pathArgument(directory)} --summary`

@@ -15,7 +15,7 @@ export const GLOBAL_FLAGS = {
   timeout: {
     kind: 'duration',
     default: '10s',
-    text: 'Wait this long for a lock or a silent S3 server (30s); 0 waits forever',
+    text: 'Wait this long for a lock, and for S3 (there 30s by default); 0 waits forever',
   },
   identity: {
     kind: 'list',

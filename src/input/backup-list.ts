@@ -18,11 +18,13 @@ import { gardenerFilesOf } from './gardener/files.ts';
 import {
   type BackupLayout,
   isGardenerFolder,
+  isNamedAsTemporary,
   layoutOfCompanion,
   layoutOfFolder,
   parseGardenerName,
   reasonToSkip,
   timeInName,
+  zoneErrorOf,
 } from './layouts.ts';
 import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
@@ -64,7 +66,7 @@ export interface BackupList {
   skipped: SkippedFile[];
   /** The reason why S3 could not be listed. */
   error?: ToolError;
-  /** The sign that a backup which `newest` has left out has data that the newest one lacks. */
+  /** The sign that an older backup has data that the newest one lacks. */
   doubt?: string | undefined;
 }
 
@@ -72,7 +74,10 @@ export interface BackupList {
 const DEPTH_MAX = 3;
 /** Allowed difference between the clocks of this host and of the host that wrote a backup. */
 export const CLOCK_SKEW_MS = 5 * 60_000;
-export const ZONE_OFFSET_MS_MAX = 14 * 3_600_000;
+/** A temporary file that has not changed for this time belongs to a job that has failed. */
+const WRITING_MS_MAX = 3_600_000;
+/** An archive can set the times of all files to 1970 or 1980. */
+const REAL_TIME_MS_MIN = Date.UTC(2014, 0);
 const LISTINGS_AT_ONCE = 8;
 /** The reason for skipping a file that a glob of `exclude` matches. */
 export const EXCLUDED = 'excluded';
@@ -141,6 +146,8 @@ export async function listBackups(path: string, options: ListOptions, context: C
     const isExcluded = await loadMatcher(options.exclude);
     const list: BackupList = { path, isFolder: true, backups: [], skipped: [] };
     await addFolder(list, folder, [], { isExcluded, options, context });
+    const newest = byTime(list.backups).ordered.at(-1);
+    list.doubt = newest && doubtAboutNewest(newest.path, list.backups);
     return withNewest(list, options.newest ?? Infinity);
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
@@ -233,10 +240,10 @@ async function addFolder(
 function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: Walk): ListedBackup[] {
   return entries.flatMap(({ name, modifiedMs }) => {
     const expected = isExcluded(name) ? undefined : layoutOfCompanion(name)?.backupOfCompanion?.(name);
-    const isLost =
-      expected !== undefined &&
-      !isExcluded(expected) &&
-      entries.every((one) => !one.name.startsWith(expected));
+    if (expected === undefined || isExcluded(expected)) return [];
+    const isAbandoned = (one: FolderEntry): boolean =>
+      isNamedAsTemporary(one.name) && Date.now() - (one.modifiedMs ?? Infinity) > WRITING_MS_MAX;
+    const isLost = entries.every((one) => !one.name.startsWith(expected) || isAbandoned(one));
     return isLost ? { path: childOf(path, expected), modifiedMs } : [];
   });
 }
@@ -332,8 +339,13 @@ export function inOrderOfTime<T extends Pick<ListedBackup, 'path' | 'modifiedMs'
   return ordered.map((one) => (isNamedByTime(one, nowMs) ? named.pop()! : one));
 }
 
-function isNamedByTime({ path }: { path: string }, nowMs: number): boolean {
-  return timeInName(path) <= nowMs + CLOCK_SKEW_MS + ZONE_OFFSET_MS_MAX;
+/** A name with a time after the last change of its file comes from a wrong clock. */
+function isNamedByTime(
+  { path, modifiedMs = 0 }: Pick<ListedBackup, 'path' | 'modifiedMs'>,
+  nowMs: number,
+): boolean {
+  const changedMs = modifiedMs > REAL_TIME_MS_MIN ? Math.min(nowMs, modifiedMs) : nowMs;
+  return timeInName(path) <= changedMs + CLOCK_SKEW_MS + zoneErrorOf(path);
 }
 
 /** Orders backups from oldest to newest. `postdated` are those with a time in the future, which can be the newest or not. */
@@ -354,12 +366,17 @@ function withNewest(list: BackupList, count: number): BackupList {
   // The folder itself is the input that `restore` reads.
   const older = new Set(ordered.slice(0, -count).filter(({ path }) => path !== list.path));
   if (older.size === 0) return list;
+  const olderFolders = new Set([...older].map(({ path }) => dirname(path)));
+  const backups = list.backups.filter((backup) => !older.has(backup));
+  for (const { path } of backups) olderFolders.delete(dirname(path));
   const reason = `${plural(older.size, 'backup')} before the newest ${count}`;
   return {
     ...list,
-    backups: list.backups.filter((backup) => !older.has(backup)),
-    skipped: [...list.skipped, { path: list.path, reason, isKnown: true }],
-    doubt: doubtAboutNewest(ordered.at(-1)!.path, [...older]),
+    backups,
+    skipped: [
+      ...list.skipped.filter(({ path, isKnown }) => !isKnown || !olderFolders.has(dirname(path))),
+      { path: list.path, reason, isKnown: true },
+    ],
   };
 }
 

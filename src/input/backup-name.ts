@@ -66,15 +66,20 @@ function evidenceOfBreak(before: BackupName, after: BackupName): string | undefi
   return old && now && now.revision < old.revision ? 'a compacted record came back' : undefined;
 }
 
-/** Returns the first backup of the newest history, unless all backups can have one history. */
-export function findLastBreak<T extends BackupName>(
-  backups: readonly T[],
-): { first: T; evidence: string } | undefined {
-  let found: { first: T; evidence: string } | undefined;
+interface HistoryBreak<T> {
+  /** The first backup of the new history, and the last one that it does not continue. */
+  first: T;
+  before: T;
+  evidence: string;
+}
+
+/** Returns the start of the newest history, unless all backups can have one history. */
+export function findLastBreak<T extends BackupName>(backups: readonly T[]): HistoryBreak<T> | undefined {
+  let found: HistoryBreak<T> | undefined;
   let history: T[] = [];
   for (const after of backups.toSorted((a, b) => a.timeMs - b.timeMs)) {
     const before = history.findLast((one) => evidenceOfBreak(one, after));
-    if (before) [found, history] = [{ first: after, evidence: evidenceOfBreak(before, after)! }, []];
+    if (before) [found, history] = [{ before, first: after, evidence: evidenceOfBreak(before, after)! }, []];
     history.push(after);
   }
   return found;
@@ -83,14 +88,13 @@ export function findLastBreak<T extends BackupName>(
 /** Returns a sentence if the names show that an older backup has data which the newest one lacks. */
 export function doubtAboutNewest(path: string, others: ReadonlyArray<{ path: string }>): string | undefined {
   const newest = parseBackupName(basename(path));
-  const doubts = others.flatMap((other) => {
+  if (!newest) return undefined;
+  const own = others.flatMap((other) => {
     const name = parseBackupName(basename(other.path));
-    if (!newest || name?.clusterId !== newest.clusterId) return [];
-    const evidence =
-      name.revision > newest.revision
-        ? 'the revision fell'
-        : name.timeMs < newest.timeMs && evidenceOfBreak(name, newest);
-    return evidence ? `${evidence}, as after a wipe or a restore: ${other.path} may have more data` : [];
+    return other.path !== path && name?.clusterId === newest.clusterId ? { ...name, path: other.path } : [];
   });
-  return doubts.at(-1);
+  const broken = findLastBreak([...own.filter(({ timeMs }) => timeMs < newest.timeMs), { ...newest, path }]);
+  const higher = own.findLast(({ revision }) => revision > newest.revision);
+  const [evidence, other] = higher ? ['the revision fell', higher] : [broken?.evidence, broken?.before];
+  return other && `${evidence}, as after a wipe or a restore: ${other.path} may have more data`;
 }

@@ -31,6 +31,7 @@ const DATE_AND_TIME =
 /** A time before etcd's release in 2014 is another number, such as a bumped revision. */
 const SECONDS_IN_NAME = /[-_](1[4-9]\d{8})(?:\d{3})?(?:\.[^/]*)?$/;
 const DAY_MS = 86_400_000;
+const ZONE_OFFSET_MS_MAX = 14 * 3_600_000;
 const KUBESPRAY_BACKUP = 'snapshot.db';
 const KOPS_BACKUP = 'etcd.backup.gz';
 const KOPS_META = '_etcd_backup.meta';
@@ -128,6 +129,14 @@ export function timeInName(path: string, modifiedMs = 0): number {
   return match[5] ? timeMs : Math.min(Math.max(timeMs, modifiedMs), timeMs + DAY_MS - 1);
 }
 
+/** Returns by how much {@link timeInName} can be off, in milliseconds. A name without a zone can have a local time. */
+export function zoneErrorOf(path: string): number {
+  const [name = '', folder = ''] = path.split('/').toReversed();
+  const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true });
+  const hasZone = match && (match[9] !== undefined || match.input[match.index + match[1]!.length] === 'Z');
+  return SECONDS_IN_NAME.test(name) || hasZone ? 0 : ZONE_OFFSET_MS_MAX;
+}
+
 /** Returns the name of a backup without its time. The backups that one job writes on several hosts differ in it. */
 export function nameWithoutTime(path: string): string {
   const name = basename(path);
@@ -158,6 +167,8 @@ export function layoutOfCompanion(name: string, own?: BackupLayout): BackupLayou
 export function reasonToSkip(name: string): string | undefined {
   return OTHER_NAMES.find(([pattern]) => pattern.test(name))?.[1];
 }
+
+export const isNamedAsTemporary = (name: string): boolean => TEMPORARY_NAME.test(name);
 
 /** Returns whether a skipped file is text by its name. Others, such as temporary files, may hold keys. */
 export const isNamedAsText = (name: string): boolean => CHECKSUM_NAME.test(name) || TEXT_NAME.test(name);

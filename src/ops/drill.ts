@@ -20,7 +20,6 @@ import {
   noBackupError,
   postdatedBackupOf,
 } from '../input/backup-list.ts';
-import { doubtAboutNewest } from '../input/backup-name.ts';
 import type { Context } from '../input/context.ts';
 import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
@@ -206,7 +205,6 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
   for (const { path, reason, isKnown } of list.skipped)
     if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))
       context.notice?.(`${path} is skipped: ${reason}`);
-  const doubt = newest && doubtAboutNewest(newest.path, list.backups);
-  if (doubt) context.notice?.(`Warning: ${doubt}`);
+  if (list.doubt) context.notice?.(`Warning: ${list.doubt}`);
   return newest ?? { path: operand };
 }

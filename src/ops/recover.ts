@@ -71,6 +71,7 @@ export async function recover(
   using inputs = disposableList<OpenedInput>();
   const unreadable = new Map<string, ToolError>();
   const lists = (await listInputs(paths, options, context)).map(withInputs);
+  for (const { doubt } of lists) if (doubt) context.notice?.(`Warning: ${doubt}`);
   const listed = new Map(lists.flatMap((list) => list.backups).map((backup) => [backup.path, backup]));
   for (const { path, parts } of listed.values()) {
     try {

@@ -125,6 +125,13 @@ test('doubts the newest backup only if an older one is of another history', () =
   assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n) }, { path }]), undefined);
 });
 
+test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
+  const paths = [41, 4, 54].map((revision, at) => ({
+    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision }, false),
+  }));
+  assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
+});
+
 test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {
   const source = await startBackupSource(t, { revision: 9 });
   const [older, empty] = [nameOf(7n, 1), nameOf(7n, 2)];

@@ -8,11 +8,10 @@ import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
   inOrderOfTime,
   CLOCK_SKEW_MS,
-  ZONE_OFFSET_MS_MAX,
   type ListedBackup,
   type SkippedFile,
 } from '../../input/backup-list.ts';
-import { nameWithoutTime, parseGardenerName, timeInName } from '../../input/layouts.ts';
+import { nameWithoutTime, parseGardenerName, timeInName, zoneErrorOf } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
 
@@ -49,7 +48,7 @@ export interface BackupSummary {
   backups: CheckedBackup[];
   counts: Record<BackupState, number>;
   skipped: readonly SkippedFile[];
-  /** The signs of a wipe or a restore in the names of backups that were not checked. */
+  /** The signs of a wipe or a restore in the names of the backups. */
   doubts: readonly string[];
   newest: CheckedBackup | undefined;
   newestGood: CheckedBackup | undefined;
@@ -151,7 +150,8 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     isOldByName:
       !isTooOld &&
       newest?.state !== 'missing' &&
-      nowMs - timeInName(newest?.path ?? '', nowMs) > (maxAgeMs ?? Infinity) + ZONE_OFFSET_MS_MAX,
+      nowMs - timeInName(newest?.path ?? '', nowMs) >
+        (maxAgeMs ?? Infinity) + zoneErrorOf(newest?.path ?? ''),
     postdated,
   };
 }

@@ -54,6 +54,13 @@ for (const [name, file] of Object.entries(FILES)) {
   });
 }
 
+test('reads LZW without a leading clear code', async () => {
+  const codes = BigInt(`0x${Buffer.from(FILES.lzw).reverse().toString('hex')}`) >> 9n;
+  const digits = codes.toString(16);
+  const bytes = Buffer.from(digits.padStart(digits.length + (digits.length % 2), '0'), 'hex').reverse();
+  assert.deepEqual((await read(bytes)).parts, { stdin: BACKUP });
+});
+
 test('reads several frames of zstd, and skips skippable ones', async () => {
   const skippable = Buffer.from('502a4d1803000000010203', 'hex');
   const { parts } = await read(Buffer.concat([skippable, ZSTD, skippable, ZSTD]));

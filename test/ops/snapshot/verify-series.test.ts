@@ -141,3 +141,28 @@ test('warns if a backup that `newest` leaves out has a higher revision', async (
   const { doubts } = await verifySeries(inputs, { verify }, context);
   assert.match(doubts.join(), /the revision fell.*-r9-/);
 });
+
+test('takes no name from a wrong clock for the newest', async (t) => {
+  const nameAt = (host: string, hours: number): string =>
+    `etcd-snapshot-${host}-${Math.floor((Date.now() + hours * HOUR_MS) / 1000)}`;
+  const real = nameAt('n1', -2);
+  for (const hours of [6, -1]) {
+    const folder = folderOf(t, [nameAt('n2', hours), 3, 3], [real, 5, 2]);
+    const [list] = await listInputs([folder], { newest: 1 }, context);
+    assert.deepEqual(
+      list!.backups.map(({ path }) => basename(path)),
+      [real],
+    );
+  }
+});
+
+test('a temporary file of OpenShift stands for its backup only while it may be written', async (t) => {
+  for (const [ageHours, count] of [
+    [0, 0],
+    [20, 1],
+  ] as const) {
+    const folder = folderOf(t, ['snapshot_2026-03-02_090000.db.part', 3, ageHours]);
+    writeFileSync(join(folder, 'static_kuberesources_2026-03-02_090000.tar.gz'), '');
+    assert.equal((await listInputs([folder], {}, context))[0]!.backups.length, count);
+  }
+});

@@ -78,7 +78,9 @@ export function backupWarnings({
       `the revision ${newestGood.revision! < previousGood.revision! ? 'fell, as after a wipe or a restore' : 'did not advance'}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
     );
   }
-  return [...warnings, ...doubts];
+  return hasAdvanced === false && newestGood!.revision! < previousGood!.revision!
+    ? warnings
+    : [...warnings, ...doubts];
 }
 
 /** Returns the message for a summary that is too old. `limit` is the flag with its value. */

@@ -109,7 +109,11 @@ export async function runVerify(
       isNightly,
       async verify({ path, parts }) {
         const report = await verifyOne(path, { ...options, parts }, context);
-        return { ...report, next: { ...report.next, inputFlags } };
+        // Other commands read the whole folder of gardener.
+        const isSelection = parts !== undefined && (flags.exclude?.length || operands.length > 1);
+        const { revision } = report.facts;
+        const until = isSelection && revision !== undefined ? ` ${flagText('until')} ${revision}` : '';
+        return { ...report, next: { ...report.next, inputFlags: inputFlags + until } };
       },
       onReport: printer?.add,
     },
