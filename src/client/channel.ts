@@ -280,7 +280,8 @@ function openSocket(target: Target, tls: ChannelTls = {}): Socket {
     ALPNProtocols: ['h2'],
     ca: ca ?? (isInsecure ? undefined : defaultAuthorities()),
     ...GO_TRUST,
-    cert,
+    // Go ignores a malformed block in a chain, and OpenSSL does not.
+    cert: certificatesIn(cert ?? '').join('') || cert,
     key,
     rejectUnauthorized: !isInsecure,
   });

@@ -5,6 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { VerifyReport } from '../check/report.ts';
+import { verifyWal } from '../check/verify-wal.ts';
 import { verify } from '../check/verify.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
@@ -21,7 +22,7 @@ import {
 } from '../host/doctor/facts.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
-import { type ClientFiles, dataDirOf, type HostKind, settingPath } from '../host/host.ts';
+import { type ClientFiles, dataDirOf, type HostKind, hostWalDirOf, settingPath } from '../host/host.ts';
 import { settingList } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
@@ -82,6 +83,8 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   const isUnread = facts.data.revision === undefined && facts.data.wal === 'used';
   if (!facts.isRunning && hasData && (isUnread || !explainsExit(diagnose(facts))))
     facts.verify = await verifyFiles(facts, context);
+  if (facts.verify)
+    facts.walCommitIndex = facts.verify.facts.logCommit ?? (await readCommitIndex(facts, context));
   // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
   const early = diagnose(facts);
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
@@ -158,6 +161,11 @@ function isOutvoted(hashes: ReadonlyMap<bigint, RevisionHash>, ownId: bigint): b
 function verifyFiles({ host }: HostFacts, { signal, progress }: Context): Promise<VerifyReport> {
   const walDir = settingPath(host, 'wal-dir');
   return verify(dataDirOf(host), { walDir, signal, progress: progress?.('verifying') });
+}
+
+/** Reads the WAL alone, because the full check ends at a database that it cannot open. */
+async function readCommitIndex({ host }: HostFacts, { signal }: Context): Promise<number | undefined> {
+  return (await verifyWal(hostWalDirOf(host), { signal })).facts.logCommit;
 }
 
 async function hashStored(

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
-import { CAUSE_IDS, diagnose } from '../../src/host/doctor/diagnosis.ts';
-import { gatherFacts, type HostFacts } from '../../src/host/doctor/facts.ts';
+import { CAUSE_IDS, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
+import { gatherFacts, type HostFacts, type Peer } from '../../src/host/doctor/facts.ts';
 import { findHost } from '../../src/host/find.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';
@@ -94,6 +94,98 @@ async function factsOf(t: TestContext, over: Partial<HostFacts>): Promise<HostFa
   const facts = await gatherFacts(host, { timeoutMs: 1000, signal: undefined });
   return { ...facts, data: { ...facts.data, isBootstrapped: true }, isRunning: true, ...over };
 }
+
+const MEMBERS = ['a', 'b', 'c'].map((name, at) => ({
+  id: BigInt(at + 1),
+  name,
+  peerUrls: [`http://${name}:2380`],
+  clientUrls: [`http://${name}:2379`],
+  isLearner: false,
+}));
+const METRICS = {
+  id: 1n,
+  hasLeader: true,
+  commitIndex: 9,
+  appliedIndex: 9,
+  revision: 5,
+  compactRevision: 0,
+  sizeBytes: 1,
+  quotaBytes: 9,
+  syncCount: 0,
+  slowSyncCount: 0,
+  hasUsers: false,
+};
+const MACHINE = {
+  pid: 1,
+  portHolders: [],
+  lockHolder: undefined,
+  unboundUrls: [],
+  addresses: [],
+  clientUrls: [],
+  deadClientUrls: { urls: [], areAll: false },
+  detached: [],
+  callerUrls: [],
+};
+
+/** Diagnoses member a of three. `answer` changes the answer of each other member. */
+async function diagnoseCluster(
+  t: TestContext,
+  answer: (peer: Peer) => Peer,
+  over: Partial<HostFacts> & { hasLeader: boolean },
+): Promise<Diagnosis> {
+  const { hasLeader } = over;
+  const port = { url: 'http://a:2380', clusterId: 7n, members: MEMBERS };
+  const peers = MEMBERS.slice(1).map((member) =>
+    answer({
+      ...port,
+      url: member.peerUrls[0]!,
+      member,
+      metrics: { ...METRICS, id: member.id, clientUrl: member.clientUrls[0]! },
+    }),
+  );
+  const own = {
+    peer: port,
+    metrics: { ...METRICS, hasLeader },
+    health: { isHealthy: hasLeader, alarm: undefined, reason: '' },
+  };
+  const data = { wal: 'used', memberId: 1n, clusterId: 7n } as const;
+  return diagnose(
+    await factsOf(t, { machine: MACHINE, ownUrls: [port.url], wasStalled: false, data, own, peers, ...over }),
+  );
+}
+
+test('tells an isolated member from a lost quorum, and from a stalled check', async (t) => {
+  const silent = ({ url }: Peer): Peer => ({
+    url,
+    failure: { kind: 'silent', reason: 'no answer', isAboutCertificate: false },
+  });
+  const causesWith = async (over: Partial<HostFacts>): Promise<string[]> =>
+    (await diagnoseCluster(t, silent, { hasLeader: false, ...over })).causes.map(({ id }) => id);
+  assert.deepEqual(await causesWith({}), ['no-quorum']);
+  assert.deepEqual(await causesWith({ ledMembers: MEMBERS.slice(1) }), ['isolated']);
+  assert.deepEqual(await causesWith({ wasStalled: true, own: { peer: { url: '', members: MEMBERS } } }), []);
+});
+
+test('warns of a peer without a leader, and does not judge one without a client port', async (t) => {
+  const leaderless = await diagnoseCluster(
+    t,
+    (peer) => ({ ...peer, metrics: { ...peer.metrics!, hasLeader: false } }),
+    { hasLeader: true },
+  );
+  assert.ok(leaderless.warnings.some(({ id }) => id === 'peer-down'));
+  const hashes = new Map(MEMBERS.map(({ id }) => [id, { hash: 1, hashRevision: 5, compactRevision: -1 }]));
+  const { notChecked } = await diagnoseCluster(t, (peer) => ({ ...peer, metrics: undefined }), {
+    hasLeader: true,
+    hashes,
+  });
+  assert.match(notChecked.find(({ id }) => id === 'diverged')!.reason, /client port/);
+});
+
+test('drops a variable that the unit unsets', async (t) => {
+  const files = unit('DAEMON_ARGS=--name=a\nETCD_NAME=b');
+  const dropIn = { 'etc/systemd/system/etcd.service.d/a.conf': '[Service]\nUnsetEnvironment=ETCD_NAME\n' };
+  assert.deepEqual((await examine(t, { ...files, ...dropIn })).causes, []);
+});
 
 test('names a single member that another cluster has called in the last minute', async (t) => {
   const run = {

@@ -175,6 +175,28 @@ for (const [title, change] of Object.entries({
     assert.doesNotMatch(stdout, /member remove|member add|mv /);
   });
 
+test(
+  'does not replace a member without a database whose WAL is ahead',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a, ...others] = site.nodes;
+    for (const node of others) cpSync(node.dataDir, node.path('/old'), { recursive: true });
+    for (let count = 0; count < 20; count++) await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
+    await Promise.all(site.nodes.map((node) => node.stop()));
+    rmSync(join(a.dataDir, 'member/snap/db'));
+    for (const node of others) {
+      rmSync(node.dataDir, { recursive: true });
+      renameSync(node.path('/old'), node.dataDir);
+      node.start();
+    }
+    for (const node of others) await node.untilServing();
+    const { stdout } = await a.shell(doctorOf(a));
+    assert.match(unwrapped(stdout), /its WAL has committed entry/);
+    assert.doesNotMatch(stdout, /member remove|member add|mv /);
+  },
+);
+
 test('warns of a wiped first node whose peers are stopped', { skip: fullOnly || skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6');
   const [a] = site.nodes;

@@ -6,6 +6,7 @@ import {
   chownSync,
   copyFileSync,
   cpSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -156,6 +157,11 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     ),
     versions: ['3.5', '3.7'],
     gate: 'systemd',
+  },
+  {
+    id: 'stray-entry',
+    title: 'the directory of a proxy beside the member',
+    cause: restartWith((a) => mkdirSync(join(a.dataDir, 'proxy')), /both member and proxy/),
   },
   {
     id: 'nospace',

@@ -162,7 +162,7 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
   if (revisions.length > 0 && revision > Math.max(...revisions))
     return `it is at revision ${revision}, and the others only at ${Math.max(...revisions)}`;
   // The WAL still shows the writes if the database is unreadable.
-  const committed = cluster.id === data.clusterId ? (facts.verify?.facts.logCommit ?? 0) : 0;
+  const committed = cluster.id === data.clusterId ? (facts.walCommitIndex ?? 0) : 0;
   const reached = Math.max(...cluster.peers.flatMap(({ metrics }) => metrics?.commitIndex || []));
   if (reached > 0 && committed > reached)
     return `its WAL has committed entry ${committed}, and the others only ${reached}`;

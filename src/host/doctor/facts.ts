@@ -7,8 +7,10 @@ import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { findStrayEntry } from '../../member/paths.ts';
 import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { MinorVersion } from '../../store/versions.ts';
@@ -110,6 +112,12 @@ export interface HostFacts {
   peers: Peer[];
   /** The answers at the URLs under which the cluster knows this member. */
   registered: PeerAnswer[];
+  /** The other members in the data that report a leader on their client ports. */
+  ledMembers: Member[];
+  /** The peer URLs that the operator has passed. */
+  givenUrls: readonly string[];
+  /** An entry beside the data at which etcd exits. */
+  strayEntry: ReturnType<typeof findStrayEntry>;
   runs: LoggedRun[];
   /** Whether this process got so little CPU time that a timeout proves nothing about a member. */
   wasStalled: boolean;
@@ -125,6 +133,8 @@ export interface HostFacts {
   isStartDeferred?: boolean;
   /** The full check of the files. Absent if it was not needed. */
   verify?: VerifyReport;
+  /** The last committed entry in the WAL. It is read only with the full check. */
+  walCommitIndex?: number | undefined;
 }
 
 export interface GatherOptions {
@@ -200,6 +210,8 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     disks: readDiskSpace(host),
     nested: findNested(host, data),
     strandedWalDir: findStrandedWal(paths),
+    strayEntry:
+      data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,
     siblingMemberId: sibling
       ? readMemberSummary({ memberDir: sibling, walDir: join(sibling, WAL_DIRECTORY) }).memberId
@@ -217,11 +229,12 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const known = { host, data, ownUrls, storedUrls, callerUrls: machine?.callerUrls ?? [], ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
-  const [version, runs, own, { peers, registered }] = await Promise.all([
+  const [version, runs, own, { peers, registered }, ledMembers] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
     mayRun ? askOwn(serving, access.client) : {},
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
+    machine ? findLedMembers(data, access.client) : [],
   ]);
   const answers: HostFacts['own'] = { ...own, peer: await ownPeer };
   delays.disable();
@@ -242,6 +255,8 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     own: isRunning ? answers : {},
     peers,
     registered,
+    ledMembers,
+    givenUrls: options.peerUrls ?? [],
     runs,
     wasStalled: delays.max / 1e6 > options.timeoutMs / 4,
   };
@@ -344,6 +359,15 @@ async function askPeers(
   return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn) };
 }
 
+/** The client ports can be open although the peer ports are blocked. */
+async function findLedMembers({ schema, memberId }: MemberSummary, access: ProbeAccess): Promise<Member[]> {
+  const others = schema?.members.filter(({ id }) => id !== memberId) ?? [];
+  const answers = await Promise.all(
+    others.flatMap(({ clientUrls }) => clientUrls.map((url) => askMetrics(url, access))),
+  );
+  return others.filter(({ id }) => answers.some((one) => 'id' in one && one.id === id && one.hasLeader));
+}
+
 async function withMetrics(answer: PeerAnswer, access: ProbeAccess): Promise<Peer> {
   const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
   const all = await Promise.all(
@@ -366,6 +390,18 @@ export async function askHashes(
     [...members].map(async ([id, url]) => [id, await askHash(url, point, access)] as const),
   );
   return new Map(hashes.flatMap(([id, hash]) => (hash ? [[id, hash] as const] : [])));
+}
+
+function findStrayIfVisible({
+  memberDir,
+  walDir,
+}: Record<'memberDir' | 'walDir', string>): HostFacts['strayEntry'] {
+  try {
+    return findStrayEntry(memberDir, walDir);
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
 }
 
 function findStrandedWal({ memberDir, walDir }: Record<'memberDir' | 'walDir', string>): string | undefined {

@@ -52,6 +52,8 @@ const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   EHOSTUNREACH: 'no route to the host',
   ENETUNREACH: 'no route to the network',
+  EACCES: 'this host forbids the connection',
+  EPERM: 'this host forbids the connection',
   ENOTFOUND: 'unknown host name',
   EAI_AGAIN: 'the host name cannot be resolved',
   ABORT_ERR: 'no answer in time',

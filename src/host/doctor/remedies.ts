@@ -38,7 +38,8 @@ function hostFlags(host: Host): string {
   return host.kind === 'process' ? `${root} --installation ${pathArgument(dataDirOf(host))}` : root;
 }
 
-export const doctorCommand = ({ host }: HostFacts): string => `etcdkit doctor${hostFlags(host)}`;
+export const doctorCommand = ({ host, givenUrls }: HostFacts): string =>
+  `etcdkit doctor${hostFlags(host)}${givenUrls.map((url) => ` --peer ${argument(url)}`).join('')}`;
 
 /** Peers are not asked about the files of another machine. */
 const askPeerText = (facts: HostFacts): string =>
@@ -154,7 +155,7 @@ export function changeSteps(
 }
 
 /** Returns a suffix that makes the name of a directory unique. */
-const suffixOf = ({ nowMs }: HostFacts): string =>
+export const suffixOf = ({ nowMs }: HostFacts): string =>
   `.old-${new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}`;
 
 /** Renames the data within its file system. etcd ignores other names in its data directory. */

@@ -82,6 +82,10 @@ function readUnit(root: Root, name: string): Host | undefined {
     if (text !== undefined) files.push({ path, stoppedPath: path, form: 'variables' });
     for (const [, key, value] of (text ?? '').matchAll(ASSIGNMENT)) environment[key!] = valueOf(value!);
   }
+  for (const word of (directives.get('UnsetEnvironment') ?? []).flatMap(wordsOf)) {
+    const [key = '', value = environment[key]] = word.split(/=(.*)/s, 2);
+    if (environment[key] === value) delete environment[key];
+  }
   const [program, ...args] = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
   if (program === undefined || !startsMember(args)) return undefined;
 
@@ -97,6 +101,11 @@ function readUnit(root: Root, name: string): Host | undefined {
     .map((path) => path && localPathIn(view, path));
   const groups = (directives.get('SupplementaryGroups') ?? []).flatMap(wordsOf);
   const bypassesModes = /CAP_DAC_/.test(directives.get('AmbientCapabilities')?.join() ?? '');
+  const isPreparedAsRoot = (line: string): boolean =>
+    /^[-@:]*[+!]/.test(line) || /^(?:true|yes|on|1)$/.test(last('PermissionsStartOnly') ?? '');
+  const setsOwner = (directives.get('ExecStartPre') ?? []).some(
+    (line) => isPreparedAsRoot(line) && /\bchown\b/.test(line),
+  );
   const unit = argument(name.replace(/\.service$/, ''));
   return {
     kind: 'systemd',
@@ -107,7 +116,7 @@ function readUnit(root: Root, name: string): Host | undefined {
     version: { program },
     unresolved: (last('RootDirectory') ?? last('RootImage')) && 'gives etcd a root of its own',
     account:
-      last('User') === undefined || bypassesModes
+      last('User') === undefined || bypassesModes || setsOwner
         ? undefined
         : root.account(last('User')!, last('Group'), groups),
     stateDirectory: stateDirectory && root.resolve(`/var/lib/${stateDirectory}`),

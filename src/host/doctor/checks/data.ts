@@ -1,4 +1,5 @@
 /** Checks of the data: damage, differences between the members, and the quota. */
+import { basename, join } from 'node:path';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
@@ -32,10 +33,12 @@ import {
   recoverSteps,
   type RemedyStep,
   replaceSteps,
+  restartSteps,
   settingsPlace,
   startSteps,
   step,
   stopSteps,
+  suffixOf,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -64,7 +67,9 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
     return damage.length > 0 || verify.verdict === 'CHANGED WHILE READ'
       ? notChecked(damage[0]?.message ?? 'the files have changed during the check')
       : undefined;
-  const found = damage.filter((finding) => (affectedBy(finding) === 'wal') === (part === 'WAL'));
+  const found = damage
+    .filter((finding) => (affectedBy(finding) === 'wal') === (part === 'WAL'))
+    .filter(({ where }) => !facts.strayEntry || where.file !== facts.strayEntry.path);
   if (found.length === 0) return undefined;
   const more =
     found.length > FINDINGS_SHOWN
@@ -80,6 +85,21 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
         : 'Do not delete single files of the member: it would start with a part of the data.',
   };
 }
+
+export const checkStrayEntry: HostCheck = (facts) => {
+  const { strayEntry, host } = facts;
+  if (!strayEntry) return undefined;
+  const aside = join(dataDirOf(host), `unused-${basename(strayEntry.path)}${suffixOf(facts)}`);
+  return {
+    summary: `an entry beside the data stops etcd: ${strayEntry.obstacle}`,
+    proof: [`${strayEntry.path} exists`],
+    steps: [
+      step('Move it away', `mv ${pathArgument(strayEntry.path)} ${pathArgument(aside)}`),
+      ...(facts.isRunning ? [] : restartSteps(facts)),
+    ],
+    avoid: 'Do not delete member/ or restore a backup: the data is not the cause.',
+  };
+};
 
 export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
 
@@ -187,6 +207,12 @@ export function findRevisionConflicts(facts: HostFacts): string[] {
   );
 }
 
+/** Returns the names of the members that have answered only on their peer ports, or an empty text. */
+function namesWithoutClientPort(facts: HostFacts): string {
+  const silent = (ownClusterOf(facts)?.peers ?? []).filter(({ metrics }) => !metrics);
+  return silent.map(({ member }) => nameOfMember(member!)).join(' and ');
+}
+
 export const checkDivergence: HostCheck = (facts) => {
   const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const all = [...(facts.hashes ?? [])];
@@ -227,9 +253,12 @@ export const checkDivergence: HostCheck = (facts) => {
   }
   if (!differs && !isAlarmed) {
     const isCompared = hashes.some(([id]) => id === ownId) && hashes.length > 1;
-    return isCompared || members.length <= 1 || !facts.isRunning
-      ? undefined
-      : notChecked('the hashes of the members were not compared');
+    if (members.length <= 1 || !facts.isRunning) return undefined;
+    if (!isCompared) return notChecked('the hashes of the members were not compared');
+    const silent = namesWithoutClientPort(facts);
+    return silent
+      ? notChecked(`the revision of ${silent} is unknown, because its client port has not answered`)
+      : undefined;
   }
   const nameOf = (id: bigint): string =>
     [...members, ...(cluster?.members ?? [])].filter((one) => one.id === id).map(nameOfMember)[0] ??
@@ -293,7 +322,8 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
     return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
   const ctl = `${ctlCommand(facts)} --command-timeout 10m`;
   // A member that is down would block the command.
-  const cluster = absenteesOf(facts).length > 0 ? ownClusterOf(facts) : undefined;
+  const silent = namesWithoutClientPort(facts);
+  const cluster = absenteesOf(facts).length > 0 || silent ? ownClusterOf(facts) : undefined;
   const endpoints = cluster && [hostConnectionOf(facts.host).endpoint, ...endpointsOfOthers(cluster)];
   const defrag = endpoints
     ? `${ctlCommand(facts, endpoints)} --command-timeout 10m defrag`
@@ -306,6 +336,13 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
     ...loginSteps(facts),
     ...compaction,
     step('Shrink the databases. Each member pauses meanwhile', defrag),
+    ...(silent
+      ? [
+          step(
+            `On the host of ${silent}, whose client port does not answer here, run: etcdkit ctl --host defrag`,
+          ),
+        ]
+      : []),
   ];
 }
 

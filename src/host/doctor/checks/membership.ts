@@ -388,6 +388,22 @@ export const checkPeerUrl: HostCheck = (facts) => {
   };
 };
 
+export const checkIsolation: HostCheck = (facts) => {
+  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
+  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
+  const led = absent.filter(({ member }) => facts.ledMembers.some(({ id }) => id === member.id));
+  if (led.length === 0 || voters.length - absent.length >= quorumOf(voters) || facts.own.health?.isHealthy)
+    return undefined;
+  if (facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
+  return {
+    summary: 'this member cannot reach the peer ports of the others, which have a leader',
+    proof: led.map(({ text }) => `${text}, but its client port reports a leader`),
+    steps: [step('Check the network and the firewall between the peer ports, in both directions.')],
+    avoid: 'Do not restore a backup or use --force-new-cluster here: the others still take writes.',
+    isWarning: !facts.isRunning,
+  };
+};
+
 export const checkQuorum: HostCheck = (facts) => {
   if (!facts.machine) return withoutMachine(facts);
   const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
@@ -396,6 +412,7 @@ export const checkQuorum: HostCheck = (facts) => {
     return undefined;
   if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
     return notChecked('this host was too busy to wait for the answers; raise --timeout');
+  if (absent.some(({ member }) => facts.ledMembers.some(({ id }) => id === member.id))) return undefined;
   // Another survivor can have writes that this member lacks.
   const cluster = ownClusterOf(facts);
   const survivors = cluster ? namesOf(cluster) : '';
@@ -431,12 +448,15 @@ export const checkQuorum: HostCheck = (facts) => {
 export const checkPeers: HostCheck = (facts) => {
   if (!facts.machine) return undefined;
   const absent = absenteesOf(facts);
-  const certain = absent.filter(({ isCertain }) => isCertain);
+  const leaderless = (ownClusterOf(facts)?.peers ?? [])
+    .filter(({ metrics }) => facts.own.health?.isHealthy && metrics?.hasLeader === false)
+    .map(({ member }) => ({ member: member!, text: `${nameOfMember(member!)} answers, but has no leader` }));
+  const certain = [...absent.filter(({ isCertain }) => isCertain), ...leaderless];
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
   const names = certain.map(({ member }) => nameOfMember(member)).join(' and ');
   return {
-    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot be reached`,
+    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${leaderless.length > 0 ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
     steps: [step(`Run etcdkit doctor on the ${certain.length > 1 ? 'hosts' : 'host'} of ${names}.`)],
     avoid: 'Do not stop another member meanwhile.',
