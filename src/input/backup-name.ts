@@ -18,6 +18,8 @@ export interface BackupName {
 
 /** Jobs that start within this time can get their backups in either order. */
 const CONCURRENT_MS = 1000;
+const FOLLOWED_MS_MAX = 24 * 3_600_000;
+
 export const NAME_START = 'etcd-';
 /** The end of the name of a backup that has not passed its checks. */
 export const FAILED_SUFFIX = /\.(?:damaged|unchecked|disputed)$/;
@@ -64,6 +66,19 @@ function evidenceOfBreak(before: BackupName, after: BackupName): string | undefi
   if (after.timeMs - before.timeMs <= CONCURRENT_MS) return undefined;
   if (after.revision < before.revision) return 'the revision fell or the clock was set back';
   return old && now && now.revision < old.revision ? 'a compacted record came back' : undefined;
+}
+
+/**
+ * Returns the time for the name of a new backup. It is after those of the stored backups, so that a clock that is
+ * behind cannot reverse their order. A time far ahead is followed only to record a break of the history, because one
+ * wrong clock would otherwise falsify all later names.
+ */
+export function timeForName(backup: BackupName, stored: readonly BackupName[]): number {
+  const lastOf = (names: readonly BackupName[]): number =>
+    names.reduce((last, one) => Math.max(last, one.timeMs), -Infinity);
+  const isBreak = stored.some((one) => evidenceOfBreak(one, { ...backup, timeMs: Infinity }));
+  const lastMs = lastOf(stored.filter(({ timeMs }) => isBreak || timeMs < backup.timeMs + FOLLOWED_MS_MAX));
+  return backup.timeMs > lastMs ? backup.timeMs : lastMs + CONCURRENT_MS + 1;
 }
 
 interface HistoryBreak<T> {

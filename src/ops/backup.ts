@@ -21,15 +21,17 @@ import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from 
 import { startEncryption } from '../format/archive/age.ts';
 import { exceedsRatio } from '../format/archive/archive.ts';
 import { formatId } from '../format/ids.ts';
+import { CLOCK_SKEW_MS } from '../input/backup-list.ts';
 import {
   type BackupName,
   FAILED_SUFFIX,
   findLastBreak,
   formatBackupName,
   parseBackupName,
+  timeForName,
 } from '../input/backup-name.ts';
 import type { Context } from '../input/context.ts';
-import { childOf } from '../input/folder-entry.ts';
+import { childOf, type FolderEntry } from '../input/folder-entry.ts';
 import { readFolder } from '../input/folder.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
@@ -113,7 +115,13 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   const scratch = new ScratchDirectory(folder);
   using _ = onDispose(() => scratch.remove());
   const warnings: string[] = [];
-  const fetched = await fetchFromAny(options, { directory: scratch.path, warnings }, context);
+  const taken = await fetchFromAny(options, { directory: scratch.path, warnings }, context);
+  const own = listOwnBackups(folder, entries, taken.clusterId);
+  const fetched = { ...taken, timeMs: timeForName(taken, own) };
+  if (fetched.timeMs - taken.timeMs > CLOCK_SKEW_MS)
+    warnings.push(
+      `the clock of this host is behind the last backup in ${folder}, so the new name has a later time`,
+    );
   const { endpoint, clusterId, revision, keyCount, damage } = fetched;
   const packed = new ScratchFile(context.disk);
   using __ = onDispose(() => packed.discard());
@@ -133,14 +141,6 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
     warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
 
-  const own = entries
-    .flatMap((entry) => {
-      const parsed = entry.isDirectory ? undefined : parseBackupName(entry.name.replace(FAILED_SUFFIX, ''));
-      return parsed?.clusterId === clusterId
-        ? { ...entry, ...parsed, path: childOf(folder, entry.name) }
-        : [];
-    })
-    .sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
   // An empty file must not take the place of a backup.
   const earlier = own
     .filter((one) => !FAILED_SUFFIX.test(one.name))
@@ -150,8 +150,10 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
       `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
     );
   // Any backup of an earlier history may be the only good one with its data.
-  const past = earlier.filter(({ timeMs }) => timeMs <= fetched.timeMs);
-  const broken = findLastBreak([...past, { ...fetched, path }]);
+  // Names in the future have their order only among themselves.
+  const future = earlier.filter(({ timeMs }) => timeMs > fetched.timeMs);
+  const past = earlier.filter((one) => !future.includes(one));
+  const broken = findLastBreak<StoredBackup>(future) ?? findLastBreak([...past, { ...fetched, path }]);
   const regression = regressionOf(fetched, own[0], broken?.first.path === path ? broken.evidence : undefined);
   if (broken && !regression)
     warnings.push(
@@ -164,6 +166,19 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   const keptCount = earlier.length - pruned.length + Number(!isDisputed);
   const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
   return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
+}
+
+/** Returns the stored backups of a cluster, the highest revision first. */
+function listOwnBackups(
+  folder: string,
+  entries: readonly FolderEntry[],
+  clusterId: bigint,
+): Array<StoredBackup & FolderEntry> {
+  const own = entries.flatMap((entry) => {
+    const parsed = entry.isDirectory ? undefined : parseBackupName(entry.name.replace(FAILED_SUFFIX, ''));
+    return parsed?.clusterId === clusterId ? { ...entry, ...parsed, path: childOf(folder, entry.name) } : [];
+  });
+  return own.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
 }
 
 /** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
@@ -271,7 +286,7 @@ async function prune(
   { destination, fetched, earlier, keep = Infinity, pruned }: Pruning,
   context: Context,
 ): Promise<ToolError | undefined> {
-  const { clusterId, timeMs } = fetched;
+  const { clusterId } = fetched;
   try {
     for (const { path } of earlier.slice(keep - 1).reverse()) {
       new Pacer({ signal: context.signal }).check();
@@ -285,7 +300,8 @@ async function prune(
   try {
     for (const leftover of await destination.leftovers()) {
       const name = parseBackupName(leftover.name);
-      if (name?.clusterId === clusterId && name.timeMs < timeMs - LEFTOVER_AGE_MS) await leftover.remove();
+      if (name?.clusterId === clusterId && name.timeMs < Date.now() - LEFTOVER_AGE_MS)
+        await leftover.remove();
     }
   } catch (error) {
     // The job needs no permission for this, and not every server lists its uploads.

@@ -143,7 +143,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     );
   }
   const { origin, verdict } = restored;
-  const digestNote = DIGEST_NOTES[String(restored.digest)];
+  const digestNote = DIGEST_NOTES[restored.digest];
   return {
     ...served,
     path,

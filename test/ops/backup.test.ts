@@ -87,6 +87,29 @@ test('keeps all backups before a wipe after the cluster has passed its revision'
   assert.match(warnings.join(), /the revision fell or the clock was set back at/);
 });
 
+test('names a backup after the stored ones if the clock is behind, and so keeps those before a wipe', async (t) => {
+  const laterMs = Date.now() + 10 * 24 * 3_600_000;
+  const names = [5, 8].map((revision) =>
+    formatBackupName({ clusterId: 7n, timeMs: laterMs + revision, revision }, false),
+  );
+  const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(1)])));
+  const source = await startBackupSource(t, { revision: 3 });
+  const wiped = await run(source, folder);
+  assert.match(wiped.warnings.join(), /the clock of this host is behind/);
+  for (source.revision = 9; source.revision <= 10; source.revision++) await run(source, folder);
+  assert.deepEqual(
+    names.filter((name) => readdirSync(folder).includes(name)),
+    names,
+  );
+});
+
+test('prunes after a host whose clock is a little ahead', async (t) => {
+  const ahead = formatBackupName({ clusterId: 7n, timeMs: Date.now() + 3_600_000, revision: 3 }, false);
+  const folder = writeFiles(scratch(t), { [ahead]: Buffer.alloc(1) });
+  const { path } = await run(await startBackupSource(t, { revision: 9 }), folder);
+  assert.deepEqual(readdirSync(folder), [basename(path)]);
+});
+
 for (const [evidence, marks] of Object.entries({
   'the oldest record changed': { oldest: { revision: 2, digest: '0000' } },
   'a compacted record came back': { oldest: { revision: 3, digest: '0000' } },

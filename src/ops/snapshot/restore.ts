@@ -147,7 +147,9 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   if (options.isHashCheckSkipped && !options.acceptsLoss && input.damage.some(countsAsDamage))
     context.notice?.('--skip-hash-check covers no archive and no folder of gardener; --accept-loss does');
   if (!options.acceptsLoss) input.assertSound();
-  for (const { message } of input.damage) context.log.warn({ path }, message);
+  for (const { message } of input.damage)
+    if (context.notice) context.notice(`Warning: ${message}`);
+    else context.log.warn({ path }, message);
   if (input.isDirectory) recognise(path, input);
   if (input.isDirectory || options.until) return await restoreRecovered(input, options);
   const { dataDir, walDir = dataDir } = firstTargetOf(options.target);
