@@ -8,7 +8,7 @@ import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
-import { inParts, readKeys } from '../../client/kv.ts';
+import { inParts, isEtcdError, readKeys } from '../../client/kv.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
@@ -112,7 +112,11 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
       const { revision } = await readKeys(client, [sample[0]?.key ?? Uint8Array.of(0)]);
       const keys = sample.map(({ key }) => key);
       const found = await inParts(keys, async (part) => (await readKeys(client, part)).found);
-      const verdict = judgeByKeys(sample, found, state.revision) ?? (await judgeByMembers(client, state));
+      const difference = input.isDirectory
+        ? await findDifference(client, { sample, directory, state, revision })
+        : undefined;
+      const verdict =
+        difference ?? judgeByKeys(sample, found, state.revision) ?? (await judgeByMembers(client, state));
       return {
         endpoint: client.endpoints.join(','),
         ...verdict,
@@ -123,16 +127,65 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
   });
 }
 
-/** Returns live keys that are spread evenly over the key space. */
+interface MemberState {
+  sample: readonly KeyValue[];
+  directory: KeyDirectory;
+  state: State;
+  /** The revision of the cluster. */
+  revision: number;
+}
+
+/**
+ * A member of the cluster has a state that the cluster had, so both are compared at the member's revision. Returns
+ * undefined if they agree, or if that revision is compacted.
+ */
+async function findDifference(
+  client: Client,
+  { sample, directory, state, revision }: MemberState,
+): Promise<Verdict | undefined> {
+  const differs = (reason: string): Verdict => ({
+    isSame: false,
+    reason: `${reason}, so it may have writes that the cluster lacks`,
+  });
+  if (state.revision > revision)
+    return differs(`it is at revision ${state.revision}, and the cluster only at ${revision}`);
+  try {
+    const keys = sample.map(({ key }) => key);
+    const found = await inParts(keys, async (part) => (await readKeys(client, part, state.revision)).found);
+    const other = sample.find(
+      ({ modRevision, value }, at) =>
+        found[at]?.modRevision !== modRevision || compareBytes(found[at].value, value) !== 0,
+    );
+    if (other) return differs(`key ${showBytes(other.key)} differs at revision ${state.revision}`);
+    const all = {
+      key: Uint8Array.of(0),
+      rangeEnd: Uint8Array.of(0),
+      revision: BigInt(state.revision),
+      countOnly: true,
+    };
+    let surplus = (await client.call('Range', all)).count;
+    for (const _ of directory.live()) surplus--;
+    return surplus === 0 ? undefined : differs(`the number of keys differs at revision ${state.revision}`);
+  } catch (error) {
+    if (isEtcdError(error, 'has been compacted')) return undefined;
+    throw error;
+  }
+}
+
+/** Returns live keys that are spread evenly over the key space, and the one that was written last. */
 function sampleOf(directory: KeyDirectory, { rows }: State): KeyValue[] {
   let sample: Uint8Array[] = [];
   let [count, stride] = [0, 1];
+  let last = { modRevision: 0, sub: 0 };
   for (const { modRevision, sub } of directory.live()) {
+    if (modRevision > last.modRevision) last = { modRevision, sub };
     if (count++ % stride === 0) sample.push(encodeRevision(modRevision, sub));
     if (sample.length <= SAMPLE_SIZE) continue;
     sample = sample.filter((_, i) => i % 2 === 0);
     stride *= 2;
   }
+  const lastRevision = encodeRevision(last.modRevision, last.sub);
+  if (count > 0 && sample.every((one) => compareBytes(one, lastRevision) !== 0)) sample.push(lastRevision);
   return sample.map((revision) => keyValue.decode(new Uint8Array(rows.get('key', revision)!)));
 }
 
