@@ -96,11 +96,11 @@ export function settingPath({ settings, view }: Host, name: ServeFlag): string |
   return path === '' ? undefined : localPathIn(view, path);
 }
 
-export function dataDirOf(host: Host): string {
-  return (
-    settingPath(host, 'data-dir') ?? localPathIn(host.view, `${settingText(host.settings, 'name')}.etcd`)
-  );
-}
+/** Returns the data directory as etcd sees it. */
+export const etcdDataDirOf = (settings: EtcdSettings): string =>
+  settingText(settings, 'data-dir') || `${settingText(settings, 'name')}.etcd`;
+
+export const dataDirOf = ({ view, settings }: Host): string => localPathIn(view, etcdDataDirOf(settings));
 
 export function hostWalDirOf(host: Host): string {
   return settingPath(host, 'wal-dir') ?? join(dataDirOf(host), MEMBER_DIRECTORY, WAL_DIRECTORY);

@@ -99,13 +99,15 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   return withoutKeys(reportOf(facts, diagnose(facts)));
 }
 
-/** A template can put a key in the place of its path, as PEM or as base64 of that. Any text may quote such a path. */
+/** A template can put a key in the place of its path, as PEM or as base64 of that. A slip in the YAML can add a token to a path. Any text may quote such a path. */
 function withoutKeys<T>(value: T): T {
   if (typeof value === 'string')
-    return value.replace(
-      /(?:-----BEGIN|LS0tLS1CRUdJT).*/s,
-      '*** (a key or a certificate in the place of its path)',
-    ) as T;
+    return value
+      .replaceAll(/(--(?:initial-cluster|discovery)-token=)[^\s'"]+/g, '$1***')
+      .replace(
+        /(?:-----BEGIN|LS0tLS1CRUdJT).*/s,
+        '*** (a key or a certificate in the place of its path)',
+      ) as T;
   if (Array.isArray(value)) return value.map(withoutKeys) as T;
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withoutKeys(one)])) as T;

@@ -59,6 +59,21 @@ test('names a WAL directory that lies only in the container', async (t) => {
   );
 });
 
+test('names the default data directory, which lies only in the container', async (t) => {
+  const { causes } = await examine(t, { [MANIFEST]: podManifest({ args: ['--name=a'] }) });
+  assert.match(causes[0]!.proof.join(), /not set, so etcd uses a.etcd, which is on no volume/);
+});
+
+test('does not print a token that has slipped into a path', async (t) => {
+  const pki = '/etc/kubernetes/pki/etcd';
+  const report = await examine(
+    t,
+    pod(`--peer-cert-file=${pki}/a --initial-cluster-token=${SECRET}`, `--peer-key-file=${pki}/b`),
+  );
+  assert.match(JSON.stringify(report), /token=\*\*\*/);
+  assert.doesNotMatch(JSON.stringify(report), new RegExp(SECRET));
+});
+
 test('names a listener with TLS that has no certificate', async (t) => {
   const { causes } = await examine(t, pod('--listen-peer-urls=https://127.0.0.1:2380'));
   assert.deepEqual(

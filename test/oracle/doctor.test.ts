@@ -176,24 +176,35 @@ for (const [title, change] of Object.entries({
   });
 
 test(
-  'does not replace a member without a database whose WAL is ahead',
+  'keeps a member that has writes which its restarted peers lack',
   { skip: fullOnly || skip },
   async (t) => {
     const site = await Site.start(t, 'systemd', '3.6');
-    const [a, ...others] = site.nodes;
-    for (const node of others) cpSync(node.dataDir, node.path('/old'), { recursive: true });
+    const [a, b, c] = site.nodes;
+    for (const node of [b, c]) cpSync(node.dataDir, node.path('/old'), { recursive: true });
     for (let count = 0; count < 20; count++) await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
     await Promise.all(site.nodes.map((node) => node.stop()));
-    rmSync(join(a.dataDir, 'member/snap/db'));
-    for (const node of others) {
+    for (const node of [b, c]) {
       rmSync(node.dataDir, { recursive: true });
       renameSync(node.path('/old'), node.dataDir);
       node.start();
     }
-    for (const node of others) await node.untilServing();
+    for (const node of [b, c]) await node.untilServing();
+    const pki = a.path(PKI);
+    const tls = `--cacert ${pki}/ca.crt --cert ${pki}/peer.crt --key ${pki}/peer.key`;
+    const verify = async (): Promise<string> =>
+      unwrapped((await a.shell(`etcdkit verify ${a.dataDir} --endpoints ${b.clientUrl} ${tls}`)).stdout);
+    assert.match(await verify(), /FOREIGN[^]*and the cluster only at/);
+
+    const database = join(a.dataDir, 'member/snap/db');
+    renameSync(database, a.path('/db'));
     const { stdout } = await a.shell(doctorOf(a));
     assert.match(unwrapped(stdout), /its WAL has committed entry/);
     assert.doesNotMatch(stdout, /member remove|member add|mv /);
+
+    renameSync(a.path('/db'), database);
+    for (let count = 0; count < 25; count++) await succeeded(b.etcdctl('put', 'other', 'x'));
+    assert.match(await verify(), /FOREIGN[^]*key .?last.? differs/);
   },
 );
 
@@ -370,7 +381,7 @@ for (const layout of LAYOUTS)
       assert.equal(code, 0, output);
       await runAsPrinted(a, stdout.split(/^next steps/m)[1]!, 7);
       await a.untilServing();
-      assert.match(String((await a.etcdctl('get', 'last')).stdout), /write/);
+      assert.match((await a.etcdctl('get', 'last')).stdout, /write/);
     },
   );
 

@@ -466,6 +466,31 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     cause: async (a) => a.configure({ 'force-new-cluster': 'true' }),
   },
   {
+    id: 'peer-name-rejected',
+    title: 'a list of allowed names without those of the peers',
+    async cause(a) {
+      await a.stop();
+      a.configure({ 'peer-cert-allowed-cn': 'another' });
+      a.start();
+      await a.untilLogged(/rejected connection/);
+    },
+    repairs: [],
+  },
+  {
+    id: 'nested-restore',
+    title: 'a restore one directory too high',
+    async cause(a, site) {
+      await a.stop();
+      wipe(a);
+      await restoreAlone(a, site, a.path('/restored'));
+      cpSync(a.path('/restored/member'), a.dataDir, { recursive: true });
+      await Promise.all(site.nodes.map((node) => node.stop()));
+      a.start();
+      await a.untilServing();
+    },
+    repairs: [],
+  },
+  {
     id: 'nested-restore',
     title: 'a restore one directory too deep',
     async cause(a, site) {

@@ -114,7 +114,8 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
   for (const voter of voters) {
     const peer = cluster.peers.find(({ member }) => member!.id === voter.id);
     if (!peer) return `${nameOfMember(voter)} has not answered`;
-    if (!peer.metrics) return `${nameOfMember(voter)} has not answered on its client port`;
+    if (!peer.metrics)
+      return `${nameOfMember(voter)} has not answered on its client port, which may need ETCDCTL_CERT and ETCDCTL_KEY`;
     if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
   }
   return voters.length < quorumOf(cluster.members)

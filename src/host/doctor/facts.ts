@@ -8,7 +8,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { ToolError } from '../../errors.ts';
-import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { findStrayEntry } from '../../member/paths.ts';
 import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
@@ -62,7 +62,7 @@ export interface Peer extends PeerAnswer {
   metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
 }
 
-/** A restored member that lies one directory below the data directory, and has never run. */
+/** A restored member that lies one directory too deep or too high in the data directory, and has never run. */
 export interface NestedMember {
   memberDir: string;
   revision: number;
@@ -80,7 +80,7 @@ export interface HostFacts {
   denials: Denial[];
   missingFiles: string[];
   /** The same for the running process, which ignores later edits of its settings and CA files. */
-  loaded: Pick<HostFacts, 'host' | 'pairs' | 'missingFiles'> | undefined;
+  loaded: (Pick<HostFacts, 'host' | 'pairs' | 'missingFiles'> & { changedCaFiles: string[] }) | undefined;
   /** Directories of the data that are absent, and that etcd's user may not create. */
   uncreatable: string[];
   disks: DiskSpace[];
@@ -267,11 +267,15 @@ function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'
   const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
   if (!host) return undefined;
   const isChanged = (path: string): boolean => !isFile(path) || statSync(path).mtimeMs > startedMs;
-  const own = readPairFiles(host).map((pair) =>
+  const read = readPairFiles(host);
+  const changedCaFiles = [...new Set(read.flatMap(({ authorities }) => authorities?.path ?? []))].filter(
+    isChanged,
+  );
+  const own = read.map((pair) =>
     pair.authorities && isChanged(pair.authorities.path) ? { ...pair, authorities: undefined } : pair,
   );
   const clients = pairs.filter(({ role }) => role === 'API server' || role === 'operator');
-  return { host, pairs: [...own, ...clients], missingFiles: findMissingFiles(host) };
+  return { host, pairs: [...own, ...clients], missingFiles: findMissingFiles(host), changedCaFiles };
 }
 
 /** Returns the owner of the WAL, if the settings are those of another member of its cluster. */
@@ -414,11 +418,12 @@ function findNested(host: Host, data: MemberSummary): NestedMember | undefined {
   const dataDir = dataDirOf(host);
   if (data.accessError !== undefined || !isDirectory(dataDir)) return undefined;
   const createdMs = (path: string): number => (isDirectory(path) ? statSync(path).birthtimeMs : Infinity);
-  const found = listNames(dataDir).flatMap((name) => {
-    const memberDir = join(dataDir, name, MEMBER_DIRECTORY);
-    if (!isDirectory(memberDir)) return [];
+  const deeper = listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY));
+  const found = [dataDir, ...deeper].flatMap((memberDir) => {
+    if (!isDirectory(memberDir) || !isDirectory(join(memberDir, SNAP_DIRECTORY))) return [];
     const { wal, revision = 0 } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
-    const isOlder = data.wal === 'absent' || createdMs(memberDir) <= createdMs(hostWalDirOf(host));
+    const isOlder =
+      data.wal === 'absent' || createdMs(join(memberDir, SNAP_DIRECTORY)) <= createdMs(hostWalDirOf(host));
     return wal === 'unused' ? { memberDir, revision, isOlder } : [];
   });
   return found.sort((a, b) => b.revision - a.revision)[0];

@@ -11,7 +11,7 @@ import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { type MinorVersion, parseVersion } from '../../store/versions.ts';
-import { dataDirOf, type Host, hostWalDirOf, mountOf } from '../host.ts';
+import { dataDirOf, etcdDataDirOf, type Host, hostWalDirOf, mountOf } from '../host.ts';
 import {
   describeProcess,
   hasMemberOpen,
@@ -232,10 +232,10 @@ function hasSameSettings(pid: number, host: Host): boolean {
   const running = readRunningHost(pid);
   const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
   if (!running || portsOf(running) !== portsOf(host)) return false;
-  const named = settingText(host.settings, 'data-dir');
+  const named = etcdDataDirOf(host.settings);
   // A directory outside the volumes of a pod exists only in its container.
   if (host.view.mounts.length > 0 && !mountOf(host.view, named))
-    return settingText(running.settings, 'data-dir') === named;
+    return etcdDataDirOf(running.settings) === named;
   const [own, other] = [host, running].map((one) => identityIfVisible(dataDirOf(one)));
   return own && other
     ? own.dev === other.dev && own.ino === other.ino

@@ -36,6 +36,8 @@ interface Answer {
   clusterId: string | undefined;
   /** Node's code for the fault of the server's certificate, such as `CERT_HAS_EXPIRED`. */
   distrust: string | undefined;
+  /** The common name in the server's certificate. */
+  commonName: string | undefined;
 }
 
 /** `rejected` means that a server is there, and has ended the TLS handshake or the connection. */
@@ -109,10 +111,12 @@ async function askOnce(
     authorities && response.socket instanceof TLSSocket
       ? distrustOf(response.socket, { host, authorities: authorities.certificates })
       : undefined;
+  const subject =
+    response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().subject : undefined;
   let body = '';
   for await (const chunk of response.setEncoding('utf8')) if ((body += chunk).length > BODY_BYTES_MAX) break;
   const clusterId = response.headers['x-etcd-cluster-id'] as string | undefined;
-  return { body, clusterId, distrust };
+  return { body, clusterId, distrust, commonName: subject?.CN?.toString() };
 }
 
 function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServer>[1]): string | undefined {
@@ -161,6 +165,7 @@ export interface PeerAnswer {
   /** The failure of the first key pair. Another pair may still have got an answer. */
   failure?: ProbeFailure | undefined;
   distrust?: string | undefined;
+  commonName?: string | undefined;
   clusterId?: bigint | undefined;
   members?: Member[];
   /** The least time by which its clock is ahead of this one, or behind it if negative. */
@@ -179,7 +184,15 @@ export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAns
   if (!answer) return { url, failure };
   const [members, clusterId] = [membersIn(answer.body), parseId(answer.clusterId ?? '')];
   if (members && clusterId !== undefined)
-    return { url, failure, distrust: answer.distrust, clusterId, members, skewMs };
+    return {
+      url,
+      failure,
+      distrust: answer.distrust,
+      commonName: answer.commonName,
+      clusterId,
+      members,
+      skewMs,
+    };
   return {
     url,
     failure: { kind: 'silent', reason: 'it is not the peer port of a member', isAboutCertificate: false },

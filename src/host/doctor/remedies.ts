@@ -92,7 +92,7 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   const start = facts.host.service?.start.join('; ') ?? 'its usual command';
   return [
     step(
-      `Do not start etcd yet: it has no WAL, so it would found a new cluster. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Only for a new, empty cluster, run: ${start}`,
+      `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Only for a new, empty cluster, run: ${start}`,
     ),
   ];
 }

@@ -199,8 +199,25 @@ export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' |
 /** Returns a sentence for each peer with another revision after the same entry. A write during a reading can cause one. */
 export function findRevisionConflicts(facts: HostFacts): string[] {
   const own = facts.own.metrics;
+  const cluster = ownClusterOf(facts);
+  // A member that is ahead of its leader serves nothing until the others pass it.
+  if (
+    facts.isRunning &&
+    !facts.own.health?.isHealthy &&
+    cluster &&
+    obstacleToReplacing(cluster) === undefined
+  ) {
+    const others = cluster.peers.flatMap(({ metrics }) => metrics ?? []);
+    const [revision, reached] = [
+      own?.revision ?? facts.data.revision ?? 0,
+      Math.max(...others.map((one) => one.revision)),
+    ];
+    const areIdle = others.every(({ appliedIndex, commitIndex }) => appliedIndex === commitIndex);
+    if (revision > reached && areIdle)
+      return [`this member is at revision ${revision}, and the others only at ${reached}`];
+  }
   if (!own || own.appliedIndex === 0) return [];
-  return (ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics }) =>
+  return (cluster?.peers ?? []).flatMap(({ member, metrics }) =>
     metrics?.appliedIndex === own.appliedIndex && metrics.revision !== own.revision
       ? `after entry ${own.appliedIndex}, this member is at revision ${own.revision}, and ${nameOfMember(member!)} at ${metrics.revision}`
       : [],
@@ -253,7 +270,7 @@ export const checkDivergence: HostCheck = (facts) => {
   }
   if (!differs && !isAlarmed) {
     const isCompared = hashes.some(([id]) => id === ownId) && hashes.length > 1;
-    if (members.length <= 1 || !facts.isRunning) return undefined;
+    if (members.length === 1 || !facts.isRunning) return undefined;
     if (!isCompared) return notChecked('the hashes of the members were not compared');
     const silent = namesWithoutClientPort(facts);
     return silent

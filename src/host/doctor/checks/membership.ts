@@ -1,5 +1,5 @@
 /** Checks of the identity of this member, against what its peers know. */
-import { dirname } from 'node:path';
+import { join } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
@@ -311,13 +311,15 @@ export const checkNestedRestore: HostCheck = (facts) => {
       ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(`${dataDir}/member`)}`]
       : [];
   const isSimple =
-    isCertain &&
-    settingPath(host, 'wal-dir') === undefined &&
-    dirname(dirname(nested.memberDir)) === dataDir &&
-    !nested.memberDir.endsWith('/member/member');
+    isCertain && settingPath(host, 'wal-dir') === undefined && !nested.memberDir.endsWith('/member/member');
+  const isTooHigh = nested.memberDir === dataDir;
+  const inData = (name: string): string => pathArgument(join(dataDir, name));
+  const moves = isTooHigh
+    ? [`mkdir -m 700 ${inData('member')}`, `mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
+    : [`mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`];
   const restored = { ...facts, data: { ...data, wal: 'unused' as const } };
   return {
-    summary: 'a restore lies one directory too deep, so etcd does not use it',
+    summary: `a restore lies one directory too ${isTooHigh ? 'high' : 'deep'}, so etcd does not use it`,
     proof: [
       `${nested.memberDir} is a restored member at revision ${nested.revision} that has never run`,
       `etcd uses ${dataDir}/member, which ${data.wal === 'absent' ? 'has no WAL' : `is at revision ${Math.max(1, revision)}`}`,
@@ -326,11 +328,7 @@ export const checkNestedRestore: HostCheck = (facts) => {
       ? [
           ...stopSteps(facts),
           ...moveAsideSteps(facts),
-          step(
-            'Put the restored data in its place, on every restored host',
-            `mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`,
-            ...owner,
-          ),
+          step('Put the restored data in its place, on every restored host', ...moves, ...owner),
           ...startSteps(restored),
         ]
       : [
@@ -416,6 +414,25 @@ export const checkQuorum: HostCheck = (facts) => {
   // Another survivor can have writes that this member lacks.
   const cluster = ownClusterOf(facts);
   const survivors = cluster ? namesOf(cluster) : '';
+  const untrusted = absent.filter(({ member }) =>
+    facts.peers.some(({ url, distrust }) => distrust !== undefined && member.peerUrls.includes(url)),
+  );
+  const mayBeLost = voters.length - absent.length + untrusted.length < quorumOf(voters);
+  const rebuild = [
+    step(
+      `Go on only if those members are lost for good, and cannot start again.${survivors && ` Stop etcd on ${survivors} too.`}`,
+    ),
+    ...stopSteps(facts),
+    step(
+      `Write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
+      `${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} --keep-tail -o rescued.db`,
+    ),
+    restoreStep(
+      facts,
+      voters.filter((one) => absent.every(({ member }) => member.id !== one.id)),
+    ),
+    step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
+  ];
   return {
     summary: `the cluster has no quorum: ${absent.length} of ${plural(voters.length, 'voter')} do not take part`,
     proof: absent.map(({ text }) => text),
@@ -423,19 +440,7 @@ export const checkQuorum: HostCheck = (facts) => {
       step(
         `Run etcdkit doctor on the ${absent.length > 1 ? 'hosts' : 'host'} of ${absent.map(({ member }) => nameOfMember(member)).join(' and ')}. If etcd is healthy there, check the network and the firewall.`,
       ),
-      step(
-        `Go on only if those members are lost for good, and cannot start again.${survivors && ` Stop etcd on ${survivors} too.`}`,
-      ),
-      ...stopSteps(facts),
-      step(
-        `Write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
-        `${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} --keep-tail -o rescued.db`,
-      ),
-      restoreStep(
-        facts,
-        voters.filter((one) => absent.every(({ member }) => member.id !== one.id)),
-      ),
-      step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
+      ...(mayBeLost ? rebuild : [step('Those members run, so correct their certificates there.')]),
     ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.
@@ -448,15 +453,25 @@ export const checkQuorum: HostCheck = (facts) => {
 export const checkPeers: HostCheck = (facts) => {
   if (!facts.machine) return undefined;
   const absent = absenteesOf(facts);
-  const leaderless = (ownClusterOf(facts)?.peers ?? [])
-    .filter(({ metrics }) => facts.own.health?.isHealthy && metrics?.hasLeader === false)
-    .map(({ member }) => ({ member: member!, text: `${nameOfMember(member!)} answers, but has no leader` }));
-  const certain = [...absent.filter(({ isCertain }) => isCertain), ...leaderless];
+  if (knownMembersOf(facts).length === 0 && facts.data.accessError !== undefined)
+    return notChecked(`${facts.data.accessError}; run this as root`);
+  const peers = facts.own.health?.isHealthy ? (ownClusterOf(facts)?.peers ?? []) : [];
+  // A firewall in front of the client ports would hide those of all members.
+  const areClientPortsOpen = !facts.wasStalled && peers.some(({ metrics }) => metrics);
+  const idle = peers
+    .filter(({ metrics, member }) =>
+      metrics ? !metrics.hasLeader : areClientPortsOpen && hasStarted(member!),
+    )
+    .map(({ member, metrics }) => ({
+      member: member!,
+      text: `${nameOfMember(member!)} answers, but ${metrics ? 'has no leader' : 'not on its client port'}`,
+    }));
+  const certain = [...absent.filter(({ isCertain }) => isCertain), ...idle];
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
   const names = certain.map(({ member }) => nameOfMember(member)).join(' and ');
   return {
-    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${leaderless.length > 0 ? 'take part in the cluster' : 'be reached'}`,
+    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${idle.length > 0 ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
     steps: [step(`Run etcdkit doctor on the ${certain.length > 1 ? 'hosts' : 'host'} of ${names}.`)],
     avoid: 'Do not stop another member meanwhile.',

@@ -4,7 +4,7 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { isNewer } from '../../../member/upgrade.ts';
 import { formatMinor, isSupportedVersion, knownVersion, type Version } from '../../../store/versions.ts';
 import type { SettingChanges } from '../../edit.ts';
-import { dataDirOf, type Host, mountOf } from '../../host.ts';
+import { dataDirOf, etcdDataDirOf, type Host, mountOf } from '../../host.ts';
 import { freePathFor } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
@@ -188,10 +188,10 @@ export const checkSettings: HostCheck = (facts) => {
 /** A path outside the volumes of a pod lies in its container, which is new at each start. */
 function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {
   return names.flatMap((name) => {
-    const path = settingText(settings, name);
-    return path === '' || view.mounts.length === 0 || mountOf(view, path)
-      ? []
-      : `--${name} is ${path}, which is on no volume of the host`;
+    const given = settingText(settings, name);
+    const path = name === 'data-dir' ? etcdDataDirOf(settings) : given;
+    if (path === '' || view.mounts.length === 0 || mountOf(view, path)) return [];
+    return `--${name} is ${given || `not set, so etcd uses ${path}`}, which is on no volume of the host`;
   });
 }
 

@@ -13,8 +13,8 @@ import { isForHost } from '../../../format/tls/names.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
 import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
-import { knownMembersOf, ownIdOf, ownNameOf } from '../cluster.ts';
-import type { HostFacts } from '../facts.ts';
+import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf } from '../cluster.ts';
+import type { HostFacts, Peer } from '../facts.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -407,6 +407,51 @@ function withoutClientCa({ pairs, nowMs }: HostFacts): CheckResult {
         `no CA of this host has signed ${server.path}; if clients reject it, append its intermediate CAs`,
       );
 }
+
+/** Returns whether the member has no leader, although another member has one and accepts this host's current files. */
+const isShutOut = (facts: HostFacts): boolean =>
+  facts.isRunning &&
+  // A member that has never had a leader may not serve its metrics.
+  !(facts.own.metrics?.hasLeader ?? (facts.wasStalled || facts.own.failure?.kind !== 'silent')) &&
+  (ownClusterOf(facts)?.peers.some(({ metrics }) => metrics?.hasLeader) ?? false);
+
+export const checkAllowedNames: HostCheck = (facts) => {
+  const allowed = settingList((facts.loaded ?? facts).host.settings, 'peer-cert-allowed-cn');
+  const peers = ownClusterOf(facts)?.peers ?? [];
+  const isRejected = ({ commonName }: Peer): boolean =>
+    commonName !== undefined && !allowed.includes(commonName);
+  if (allowed.length === 0 || !isShutOut(facts) || !peers.every(isRejected)) return undefined;
+  return {
+    summary: 'this member rejects the certificates of its peers',
+    proof: [
+      `peer-cert-allowed-cn is ${allowed.join(',')}`,
+      ...peers.map(({ url, commonName }) => `the certificate of ${url} has the common name ${commonName}`),
+    ],
+    steps: [
+      step(`Add those names to peer-cert-allowed-cn in ${settingsPlace(facts.host)}, and restart etcd.`),
+    ],
+    avoid: 'Do not replace this member: its data is not the cause.',
+  };
+};
+
+export const checkLoadedAuthorities: HostCheck = (facts) => {
+  const changed = facts.loaded?.changedCaFiles ?? [];
+  const rejectsClients =
+    facts.own.clientFailures?.some(({ isAboutCertificate }) => isAboutCertificate) &&
+    facts.pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
+  if (changed.length === 0 || !(isShutOut(facts) || rejectsClients)) return undefined;
+  return {
+    summary: 'etcd probably still uses its old CA',
+    proof: [
+      ...changed.map((path) => `${path} has changed since etcd started, and etcd reads it only then`),
+      rejectsClients
+        ? 'it rejects the certificate of a client'
+        : 'it has no leader, although the others have one',
+    ],
+    steps: restartSteps(facts),
+    avoid: 'Do not restart several members at once, or this one while another is down.',
+  };
+};
 
 export const checkCertificateMatch: HostCheck = (facts) => {
   const found = [...wrongNames(facts), ...wrongUsages(facts), ...wrongForGo(facts), ...wrongIssuers(facts)];
