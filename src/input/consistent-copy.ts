@@ -8,7 +8,6 @@
 import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Disk, realDisk } from '../bytes/disk/disk.ts';
-import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
 import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
 import { CorruptError, type FindingSink } from '../errors.ts';
@@ -16,6 +15,7 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { FIRST_DATA_PAGE } from '../format/bolt/layout.ts';
 import { readMetas } from '../format/bolt/meta.ts';
 import { listNodeIds } from '../format/bolt/node-ids.ts';
+import { isInUse } from '../member/assert-stopped.ts';
 import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
 import { type Database, openDatabase } from '../store/database.ts';
 
@@ -34,7 +34,7 @@ interface CopyOptions {
 
 /** Opens a consistent copy if etcd has locked the database and a copy can be made. Otherwise opens the file itself. */
 export async function openConsistent(path: string, options: CopyOptions = {}): Promise<Database> {
-  const copy = isLockedByOther(path) ? await openConsistentCopy(path, options) : undefined;
+  const copy = isInUse(path) ? await openConsistentCopy(path, options) : undefined;
   return copy ?? openDatabase(path, options.report);
 }
 

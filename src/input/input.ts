@@ -12,6 +12,7 @@ import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { pathArgument } from '../bytes/text/shell.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
+import { isInUse } from '../member/assert-stopped.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
 import { type InputKind, type InputPaths, recognise, recogniseWal, type WalPaths } from '../member/paths.ts';
@@ -316,10 +317,10 @@ export class OpenedInput implements Disposable {
     return this.databaseCopy ?? databaseOf(this.path);
   }
 
-  /** Returns whether a process holds the lock of the database. */
+  /** Returns whether a server runs on the database. */
   isLocked(): boolean {
     const level = this.#scratch?.copy?.directory;
-    return isLockedByOther(level === undefined ? this.files.database : levelLockOf(level));
+    return level === undefined ? isInUse(this.files.database) : isLockedByOther(levelLockOf(level));
   }
 
   /** Returns a string that changes with every write to the WAL or the raft snapshots. */

@@ -49,6 +49,8 @@ import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
 import type { Until } from './until.ts';
 
 export interface StateOptions {
+  /** The words that name `revision` in a hint. Defaults to `--rev`. */
+  revisionFlag?: string;
   /** WAL directory, if it is outside the member directory. */
   walDir?: string | undefined;
   /**
@@ -278,7 +280,7 @@ type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isL
 
 async function openState(
   { path, input, databaseName, database, base, isLive }: Opening,
-  { revision: asked = 0, until, encryptionConfig, walDir }: StateOptions,
+  { revision: asked = 0, revisionFlag = '--rev', until, encryptionConfig, walDir }: StateOptions,
   damage: Damage,
   context: Context,
 ): Promise<State> {
@@ -324,7 +326,7 @@ async function openState(
   assertHeldRevision(revision, {
     current,
     compactRevision,
-    flag: until ? '--until' : '--rev',
+    flag: until ? '--until' : revisionFlag,
     input: isLive ? undefined : path,
     inputFlags,
   });

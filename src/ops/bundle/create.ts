@@ -6,7 +6,6 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
 import { temporaryPath } from '../../bytes/disk/temporary-name.ts';
@@ -26,6 +25,7 @@ import { linkLooseFiles } from '../../input/loose-files.ts';
 import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
 import { DisplayNames } from '../../input/names.ts';
 import { isLockedLevel } from '../../input/operand.ts';
+import { isInUse } from '../../member/assert-stopped.ts';
 import { localPathOf } from '../../input/sources.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import { memberAround } from '../../member/locate.ts';
@@ -156,7 +156,7 @@ type Given = Pick<ManifestOptions, 'path' | 'walDir' | 'cuts'>;
 
 function stopped(path: string, walDir: string | undefined, source: string): Given {
   const { database } = recognise(path, { walDir });
-  if (isLockedByOther(database)) throw inUse(source, path === source ? path : 'DIR');
+  if (isInUse(database)) throw inUse(source, path === source ? path : 'DIR');
   return { path, walDir };
 }
 

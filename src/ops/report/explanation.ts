@@ -10,6 +10,9 @@ const KEY_SHARE_MIN = { remarkable: 0.5, full: 0.25 };
 /** Page overhead alone stays below this share. */
 const OTHER_SHARE_MIN = 0.75;
 
+/** A compaction that leaves this share of a full database does not help for long. */
+const REMAINING_SHARE_MIN = 0.8;
+
 /** Returns nothing for a database that is not full, unless one key takes most of it. */
 export function explainSpace(
   space: SpaceFigures,
@@ -40,7 +43,8 @@ export function explainSpace(
     rows[0] !== undefined &&
     bytesOf(rows[0]) >= KEY_SHARE_MIN.full * bytesOf(total) &&
     markup` The largest prefix is <code>${redaction.name('prefix', rows[0].name)}</code>, with ${sizeData(bytesOf(rows[0]))}.`;
-  return markup`${words} ${share(bytes)}.${prefix} ${forecastText(space)}`;
+  const staysFull = (space.forecast?.compacted.etcds ?? 0) >= REMAINING_SHARE_MIN * sizeBytes;
+  return markup`${words} ${share(bytes)}.${prefix} ${forecastText(space)}${staysFull && ' Only deleting keys, or a larger quota, makes room.'}`;
 }
 
 /** Returns the sizes after a defragmentation by etcd, with and without a compaction before it. */

@@ -65,7 +65,7 @@ export function renderPage(
     <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
     ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
-    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}. ${firstFindingOf(one)}`))}${facts(verified)}
+    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}. ${firstFindingOf(one) || 'Only a report on it alone shows its space.'}`))}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}

@@ -11,6 +11,7 @@ import { DamageReport } from '../../print/damage.ts';
 import { formatOf } from '../../print/printer.ts';
 import { openRows } from '../../print/rows.ts';
 import { headLine, labeledLine, stepLines } from '../../print/text.ts';
+import { writeVerdicts } from '../../print/verdict-colours.ts';
 
 const FLAGS = {
   'from-page': {
@@ -74,7 +75,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   await checkPages(path, options, await call.context());
   rows.end();
   const total = [...groups.values()].reduce((sum, { count }) => sum + count, 0);
-  if (isSummary) writeBuffered(summaryText(path, [...groups.values()], options));
+  if (isSummary) writeVerdicts(call, summaryText(path, [...groups.values()], options));
   else if (isText) writeBuffered(total === 0 ? 'OK\n' : `${total} errors found\n`);
   return total === 0 ? 'good' : 'damage';
 }

@@ -30,8 +30,9 @@ export function deletedText(
   const since = sinceMs === undefined ? '' : ` since ${secondText(sinceMs)}`;
   if (count === 0) {
     const end = newestMs === undefined ? '' : `; its last dated write is of ${secondText(newestMs)}`;
+    const scope = report.earlier ? ' since its last compaction' : since;
     return (
-      wrapped('', `${path} shows no ${isFiltered ? 'matching ' : ''}deletion${since}${end}`, 2) +
+      wrapped('', `${path} shows no ${isFiltered ? 'matching ' : ''}deletion${scope}${end}`, 2) +
       compactionLines(report)
     );
   }
@@ -81,7 +82,9 @@ export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: 
   const goal = earlier.isNeeded
     ? 'what it has dropped, or with its name another namespace'
     : 'a namespace that was deleted earlier';
-  const copy = isLive ? ' COPY is a stopped member, or a copy of this one from cp -a.' : '';
+  const copy = isLive
+    ? ' COPY is a stopped member, or a copy of this one: copy member/snap first, and then member/wal.'
+    : '';
   const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. If the next command cannot reach back that far, add an older backup or a data directory to its arguments.${copy} To rebuild ${goal}`;
   const [recover, extract] = earlier.commands;
   const single = stepLines(

@@ -120,7 +120,11 @@ async function list(call: GetCall): Promise<ExitStatus | void> {
 function choosePrint(call: GetCall): (object: JsonObject) => string {
   const format = formatOf(call);
   const isText = format === 'simple';
-  if (format === 'table' || format === 'fields' || (!isText && call.given.has('output'))) {
+  if (
+    format === 'table' ||
+    format === 'fields' ||
+    (!isText && call.given.has('output') && call.flags.output !== 'json')
+  ) {
     throw new UsageError('usage.format', `print an object with ${flagText('output')} yaml or json`, {
       hint: `${flagText('write-out')} json prints it on one line`,
     });

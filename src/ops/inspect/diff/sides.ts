@@ -65,12 +65,12 @@ export function parseSide(name: string): { path: string; revision: number } {
 
 async function readPlace<T>(place: Place, context: Context, read: (state: State) => Promise<T>): Promise<T> {
   try {
-    return await readState(place.path, place, context, read);
+    return await readState(place.path, { ...place, revisionFlag: REVISION_WORDS }, context, read);
   } catch (error) {
     const isOfRevision = error instanceof ToolError && REVISION_CODES.includes(error.code);
     if (!isOfRevision || error.where) throw error;
-    // Add the path of the affected file. Without `until`, the hint names a flag that does not apply here.
-    const hint = place.until && error.hint;
+    // Add the path of the affected file.
+    const { hint } = error;
     throw new ToolError(error.code, error.message, {
       where: { file: place.path },
       cause: error,
@@ -79,6 +79,8 @@ async function readPlace<T>(place: Place, context: Context, read: (state: State)
   }
 }
 
+/** A side names its revision after an `@`, not with a flag. */
+const REVISION_WORDS = 'use revision';
 const REVISION_CODES: readonly ErrorCode[] = ['mvcc.compacted', 'mvcc.future'];
 
 const sideOf = (state: State, revision = state.revision): Side => ({ state, revision });
@@ -108,7 +110,15 @@ async function readRevisions<T>(
   const revision = asked.includes(0) ? 0 : Math.max(...asked);
   return await readPlace({ ...before, revision }, context, async (state) => {
     const { revision: current, compactRevision } = state;
-    for (const each of asked) assertHeldRevision(each, { current, compactRevision });
+    const input = state.isLive ? undefined : state.path;
+    for (const each of asked)
+      assertHeldRevision(each, {
+        current,
+        compactRevision,
+        flag: REVISION_WORDS,
+        input,
+        inputFlags: state.inputFlags,
+      });
     const from = before.revision || current;
     const to = after.revision || current;
     return await pairRevisions(readingOf(state), Math.min(from, to), (keys) =>
