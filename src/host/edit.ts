@@ -3,6 +3,7 @@
  * now. If any setting cannot be changed with certainty, there are no commands at all.
  */
 import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { firstDocumentOf } from '../format/yaml.ts';
 import { type Host, isRancher, type Service } from './host.ts';
 import { type ServeFlag, variableOf } from './settings/flags.ts';
 
@@ -90,7 +91,9 @@ function changeKey({ root, settings }: Host, name: ServeFlag, value: string | un
   const file = { form: 'variables', stoppedPath: settings.file! } as const;
   const text = root.read(settings.file!) ?? '';
   const isOneLine = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm').test(`${text}\n`);
-  if (/^\s*\{/.test(text) || (settings.values.has(name) && !isOneLine)) return [];
+  // A line at the end of the file would be outside of the first document.
+  if (/^\s*\{/.test(text) || firstDocumentOf(text) !== text || (settings.values.has(name) && !isOneLine))
+    return [];
   return [sed(`/^${name}:/d`, file), ...(value === undefined ? [] : [append(`${name}: ${value}`, file)])];
 }
 

@@ -56,6 +56,8 @@ export interface Host {
   account: Account | undefined;
   /** A directory that systemd gives to that user, with its content, if it has another owner. */
   stateDirectory?: string | undefined;
+  /** Files that systemd reads as root, and passes to etcd. */
+  credentialFiles?: readonly string[];
   clients: ClientFiles[];
   /** Undefined for a process that no known service has started. */
   service: Service | undefined;

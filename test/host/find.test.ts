@@ -194,6 +194,10 @@ test('does not take a manifest with a shell for an invalid one', (t) => {
   assert.throws(() => hostIn(t, { [MANIFEST]: pod }), { code: 'host.unresolved', message: /through sh/ });
 });
 
+test('ignores what follows the end marker of a configuration', (t) => {
+  assert.equal(settingText(withConfigFile(t, 'name: a\n...\nname: b\n').settings, 'name'), 'a');
+});
+
 test('reads only the first document of a configuration, and finds a port that it uses twice', (t) => {
   const { settings } = withConfigFile(t, 'listen-metrics-urls: http://127.0.0.1:2379\n---\n');
   assert.deepEqual(launchErrorsOf(settings), [

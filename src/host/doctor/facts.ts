@@ -199,7 +199,9 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
       ...(isAdvertised ? settingList(host.settings, 'initial-advertise-peer-urls') : []),
     ]),
   ];
-  const times = readFileTimes(host);
+  const times = readFileTimes(host, {
+    isSkeleton: data.wal === 'absent' || (data.wal === 'unused' && data.isBootstrapped === true),
+  });
   const sibling = times.newerSibling && join(times.newerSibling, MEMBER_DIRECTORY);
   const local = {
     hasCaKey: existsSync(host.root.resolve(`${PKI}/ca.key`)),

@@ -44,7 +44,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
   const files = [
     ...own.flatMap((one) => [one.path, one.keyPath, one.authorities?.path]),
     settings.file,
-  ].flatMap((one) => one ?? []);
+  ].flatMap((one) => (one === undefined || host.credentialFiles?.includes(one) ? [] : one));
   // The kubelet mounts a volume as root, so the directories above it do not matter.
   const tops = [view.root.path, ...view.mounts.map(({ outside }) => dirname(view.root.resolve(outside)))];
   const parentsOf = (path: string): string[] =>
@@ -187,7 +187,8 @@ export interface FileTimes {
   newerSibling: string | undefined;
 }
 
-export function readFileTimes(host: Host): FileTimes {
+/** `isSkeleton` means that the data directory holds only what a failed first start leaves, so that any other data is newer. */
+export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean }): FileTimes {
   const timeOf = (path: string, name: 'birthtimeMs' | 'mtimeMs' | 'ctimeMs'): number =>
     accessError(path, constants.F_OK) === undefined ? statSync(path)[name] : 0;
   const writtenMs = (directory: string): number => timeOf(join(directory, 'member/snap/db'), 'mtimeMs');
@@ -203,7 +204,7 @@ export function readFileTimes(host: Host): FileTimes {
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
     newerSibling: [...childrenOf(parent), parent, ...childrenOf(dataDir)].find(
-      (path) => path !== dataDir && writtenMs(path) > dataChangedMs,
+      (path) => path !== dataDir && writtenMs(path) > (isSkeleton ? 0 : dataChangedMs),
     ),
   };
 }

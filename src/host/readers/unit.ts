@@ -62,7 +62,7 @@ function readUnit(root: Root, name: string): Host | undefined {
   );
   const withCredentials = (text: string): string =>
     text.replaceAll(
-      /(?:%d|\$\{CREDENTIALS_DIRECTORY\})\/([\w.-]+)/g,
+      /(?:%d|\$\{CREDENTIALS_DIRECTORY\}|\/run\/credentials\/[\w@.-]+)\/([\w.-]+)/g,
       (whole, id: string) => credentials.get(id) ?? whole,
     );
   const [stateDirectory] = wordsOf(last('StateDirectory') ?? '');
@@ -100,7 +100,10 @@ function readUnit(root: Root, name: string): Host | undefined {
     .map((part) => environment[`ETCDCTL_${part}`])
     .map((path) => path && localPathIn(view, path));
   const groups = (directives.get('SupplementaryGroups') ?? []).flatMap(wordsOf);
-  const bypassesModes = /CAP_DAC_/.test(directives.get('AmbientCapabilities')?.join() ?? '');
+  // A command with + or ! runs as root.
+  const bypassesModes =
+    /CAP_DAC_/.test(directives.get('AmbientCapabilities')?.join() ?? '') ||
+    /^[-@:]*[+!]/.test(last('ExecStart') ?? '');
   const isPreparedAsRoot = (line: string): boolean =>
     /^[-@:]*[+!]/.test(line) || /^(?:true|yes|on|1)$/.test(last('PermissionsStartOnly') ?? '');
   const setsOwner = (directives.get('ExecStartPre') ?? []).some(
@@ -119,6 +122,7 @@ function readUnit(root: Root, name: string): Host | undefined {
       last('User') === undefined || bypassesModes || setsOwner
         ? undefined
         : root.account(last('User')!, last('Group'), groups),
+    credentialFiles: [...credentials.values()].flatMap((path) => (path ? localPathIn(view, path) : [])),
     stateDirectory: stateDirectory && root.resolve(`/var/lib/${stateDirectory}`),
     clients: [
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),

@@ -414,6 +414,7 @@ export const checkKills: HostCheck = (facts) => {
     ended.length < count ||
     !ended.every(isShort) ||
     facts.own.health?.isHealthy ||
+    facts.data.wal === 'absent' ||
     host.manifestFault?.kind === 'moved'
   )
     return undefined;
