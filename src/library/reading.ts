@@ -202,10 +202,14 @@ export interface KubeOptions extends MemberOptions, DamageOptions {
   registryPrefix?: string | undefined;
 }
 
-/** The flags of `k8s get`. */
-export interface ObjectOptions extends KubeOptions, PointOptions {
+/** The optional argument of `k8s get`. */
+interface ObjectName {
   /** Name of the object. Defaults to all names. */
   name?: string | undefined;
+}
+
+/** The flags of `k8s get`. */
+export interface ObjectOptions extends KubeOptions, PointOptions, ObjectName {
   /** Label selector, such as `app=web,tier!=cache`. */
   selector?: string | undefined;
 }

@@ -7,12 +7,14 @@ import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
+import { hasDatabaseRemains } from '../check/file-cause.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import {
   type BackupList,
   backupsBesideWal,
   listInputs,
+  looksLikeBackup,
   type ListOptions,
   noBackupError,
 } from '../input/backup-list.ts';
@@ -36,6 +38,9 @@ import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
+
+/** A smaller file, such as the token of k3s, cannot hold a page of keys. */
+const STRAY_BYTES_MAX = 4096;
 
 export interface RecoverOptions extends RecoveryOptions, Omit<ListOptions, 'until'> {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
@@ -73,8 +78,11 @@ export async function recover(
   const lists = (await listInputs(paths, options, context)).map(withInputs);
   for (const { doubt } of lists) if (doubt) context.notice?.(`Warning: ${doubt}`);
   const listed = new Map(lists.flatMap((list) => list.backups).map((backup) => [backup.path, backup]));
-  for (const { path, parts } of listed.values()) {
+  for (const { path, parts, sizeBytes = Infinity } of listed.values()) {
     try {
+      const isSmallFile =
+        !paths.includes(path) && !parts && !isS3Url(path) && sizeBytes > 0 && sizeBytes < STRAY_BYTES_MAX;
+      if (isSmallFile) await assertOfEtcd(path, context);
       inputs.push(await openWithFiles(path, { ...options, parts }, context));
     } catch (error) {
       const isListed =
@@ -95,7 +103,11 @@ export async function recover(
   const skipped = unlisted
     .filter((one) => !withData.includes(one))
     .map(({ path, reason }) => `${path} is skipped: ${reason}`);
-  const reasons = Array.from(unreadable, ([path, { message }]) => `${path} is unreadable: ${message}`);
+  const reasons = Array.from(
+    unreadable,
+    ([path, { code, message, hint }]) =>
+      `${path} is unreadable: ${message}${code === 'bundle.identity' ? `; ${hint}` : ''}`,
+  );
   for (const { path } of withData)
     reasons.push(`${path} may hold data of etcd, and must be passed on its own`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
@@ -115,6 +127,12 @@ function assertPlaceable(inputs: RecoveryInputs, { until }: RecoverOptions): voi
     if (other !== undefined) assertHasPosition(origin, { name, use: `a comparison with ${other}` });
     if (until && 'index' in until) assertHasPosition(origin, { name, use: '--until index:' });
   }
+}
+
+/** Throws `kind.unknown` for a file in a folder that is neither an archive nor what is left of a database. */
+async function assertOfEtcd(path: string, { signal }: Context): Promise<void> {
+  if (looksLikeBackup({ path }) || (await hasDatabaseRemains(path, new Pacer({ signal })))) return;
+  throw new ToolError('kind.unknown', 'it is not data of etcd; if it never was, leave it out with --exclude');
 }
 
 /** Throws if the input does not exist, or is a directory without a file of etcd. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync, utimesSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { inspect } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { plainContext } from '../../src/input/context.ts';
@@ -98,6 +99,13 @@ test('skips companions among the files that a shell has expanded', async (t) => 
   const paths = Object.keys(files).map((name) => join(folder, name));
   assert.equal((await recover(paths, {}, context)).verdict, 'CONSISTENT');
   assert.equal((await verifyAll(paths.slice(1))).outcome, 'failed');
+});
+
+test('does not take the token beside a backup for a damaged database', async (t) => {
+  const folder = writeFiles(scratch(t), { 'a.db': BACKUP, token: Buffer.from('K10abc::server:secret\n') });
+  const report = await recover([folder], {}, context);
+  assert.deepEqual(report.laterPaths, []);
+  assert.match(inspect(report, { depth: 5 }), /token is unreadable: it is not data of etcd/);
 });
 
 test('keeps only the newest backups by their time', async (t) => {

@@ -23,11 +23,16 @@ interface RecoverTextOptions {
   lost: string | undefined;
   /** The command that has made the report. */
   command: string;
+  /** The flags that another command needs to read the inputs, each with a leading space. */
+  inputFlags?: string | undefined;
   isVerbose: boolean;
 }
 
 /** Returns the text report, from the verdict to the next step. */
-export function recoverText(report: RecoverReport, { lost, command, isVerbose }: RecoverTextOptions): string {
+export function recoverText(
+  report: RecoverReport,
+  { lost, command, inputFlags = '', isVerbose }: RecoverTextOptions,
+): string {
   const { paths, backup, replay, revision, losses } = report;
   let text = wrapped('', describeVerdict(report), 2) + line('inputs', paths.join(', '));
   for (const warning of report.warnings) text += line('warning', warning);
@@ -61,7 +66,7 @@ export function recoverText(report: RecoverReport, { lost, command, isVerbose }:
     );
     if (isVerbose) text += line('SHA-256', Buffer.from(backup.sha256).toString('hex'));
   }
-  return text + (isVerbose ? tookLine(report.tookMs) : '') + nextStep(report, command);
+  return text + (isVerbose ? tookLine(report.tookMs) : '') + nextStep(report, { command, inputFlags });
 }
 
 function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {
@@ -75,7 +80,10 @@ function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | un
   return count > examples.length ? text + line('', `  and ${count - examples.length} more; ${list}`) : text;
 }
 
-function nextStep(report: RecoverReport, command: string): string {
+function nextStep(
+  report: RecoverReport,
+  { command, inputFlags }: Record<'command' | 'inputFlags', string>,
+): string {
   const { backup, verdict, laterPaths, downgradedVersion } = report;
   const version = downgradedVersion ? ` --target-version ${downgradedVersion}` : '';
   const output = `-o ${pathArgument(freeName(report.paths[0]!))}`;
@@ -85,7 +93,11 @@ function nextStep(report: RecoverReport, command: string): string {
     report.until === undefined
       ? 'To restore it'
       : 'For single objects or keys, use k8s extract or kv restore. To roll the whole cluster back';
-  if (backup) return stepLines(goal, `${restoreCommand(backup.path, laterPaths)}${version}`);
+  if (backup)
+    return stepLines(
+      goal,
+      `${restoreCommand(backup.path, laterPaths)}${laterPaths.length > 0 ? inputFlags : ''}${version}`,
+    );
   const gaps = verdict === 'PARTIAL' ? 'Other members or backups as inputs may fill the gaps. ' : '';
   return stepLines(`${gaps}To write the backup`, `${command} ${output}`);
 }

@@ -55,10 +55,19 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   };
   const { recover: recoverInputs } = await import('../../ops/recover.ts');
   const { recoverEntry, recoverText } = await import('./recover-printer.ts');
-  const report = await recoverInputs(operands, options, await call.context());
+  const context = await call.context();
+  const report = await recoverInputs(operands, options, context);
   const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], options.until);
   if (formatOf(call) === 'simple')
-    writeVerdicts(call, recoverText(report, { lost: flags.lost, command, isVerbose: flags.verbose }));
+    writeVerdicts(
+      call,
+      recoverText(report, {
+        lost: flags.lost,
+        command,
+        inputFlags: context.inputFlags,
+        isVerbose: flags.verbose,
+      }),
+    );
   else print({ entries: [recoverEntry(report)] });
   return report.verdict === 'PARTIAL' ? 'damage' : 'good';
 }

@@ -5,6 +5,7 @@ import { ChunkReader } from './chunk-reader.ts';
 
 /** Enough for hundreds of recipients. The package would read a header without an end into memory. */
 const HEADER_SIZE_MAX = 1 << 20;
+const CHUNK_SIZE = 64 << 10;
 const ARMOR_END = '-----END AGE ENCRYPTED FILE-----';
 const ARMOR_LINE_MAX = 1024;
 
@@ -18,6 +19,12 @@ function streamOf(chunks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array>
       else controller.enqueue(new Uint8Array(value));
     },
   });
+}
+
+/** A stream that fails drops its queue. With at most one chunk of age in each piece, no intact chunk waits there. */
+async function* inPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length; at += CHUNK_SIZE) yield chunk.subarray(at, at + CHUNK_SIZE);
 }
 
 /**
@@ -39,7 +46,7 @@ export async function* decryptAge(input: ChunkReader, archive: Archive): AsyncGe
   if (!Buffer.from(await input.peek(HEADER_SIZE_MAX)).includes('\n--- '))
     throw archive.corrupt('bundle.age', 'the age header does not end', { where: { offset: 0 } });
   try {
-    yield* await decrypter.decrypt(streamOf(input.rest()));
+    yield* await decrypter.decrypt(streamOf(inPieces(input.rest())));
   } catch (cause) {
     if (cause instanceof ToolError) throw cause;
     throw archive.corrupt('bundle.age', 'the encrypted data is damaged or truncated', { cause });

@@ -29,6 +29,8 @@ export interface CheckedBackup {
   verdict: Verdict;
   /** Modification time in milliseconds since 1970. */
   modifiedMs: number | undefined;
+  /** Path of the file whose name dates the backup. For a folder of gardener, this is its last file. */
+  datedPath?: string;
   sizeBytes: number | undefined;
   /** Device and inode, which links to one file share, or else the path. */
   identity: string | undefined;
@@ -92,6 +94,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     kind,
     verdict,
     modifiedMs: modifiedMs && Math.min(modifiedMs, takenMs),
+    datedPath: lastPartOf(listed?.parts ?? []) ?? path,
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
@@ -99,6 +102,13 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     problem: state === 'good' ? undefined : problem,
   };
 }
+
+const lastPartOf = (parts: ReadonlyArray<{ name: string }>): string | undefined =>
+  parts
+    .map(({ name }) => name)
+    .filter((name) => timeInName(name) > 0)
+    .sort((a, b) => timeInName(a) - timeInName(b))
+    .at(-1);
 
 function stateOf(report: VerifyReport, exists: boolean): BackupState {
   const outcome = worstOutcome([report]);
@@ -150,8 +160,8 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     isOldByName:
       !isTooOld &&
       newest?.state !== 'missing' &&
-      nowMs - timeInName(newest?.path ?? '', nowMs) >
-        (maxAgeMs ?? Infinity) + zoneErrorOf(newest?.path ?? ''),
+      nowMs - timeInName(newest?.datedPath ?? '', nowMs) >
+        (maxAgeMs ?? Infinity) + zoneErrorOf(newest?.datedPath ?? ''),
     postdated,
   };
 }

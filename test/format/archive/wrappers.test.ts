@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { CorruptError } from '../../../src/errors.ts';
+import { decryptAge, startEncryption } from '../../../src/format/archive/age.ts';
+import { ChunkReader } from '../../../src/format/archive/chunk-reader.ts';
 import { partsOf, tarOf } from '../../support/archives.ts';
 import { readFixture } from '../../support/fixtures.ts';
 import { encrypted, IDENTITY } from '../../support/layouts.ts';
@@ -59,6 +62,18 @@ test('reads LZW without a leading clear code', async () => {
   const digits = codes.toString(16);
   const bytes = Buffer.from(digits.padStart(digits.length + (digits.length % 2), '0'), 'hex').reverse();
   assert.deepEqual((await read(bytes)).parts, { stdin: BACKUP });
+});
+
+test('yields every chunk of age before a damaged one', async () => {
+  const { encrypt, identity } = await startEncryption([]);
+  const file = await buffer(encrypt(Readable.from([Buffer.alloc(7 << 16, 1)])));
+  let size = 0;
+  const input = new ChunkReader(Readable.from([file.subarray(0, -1)]));
+  const archive = { identities: [identity], corrupt: () => new CorruptError('bundle.age', 'damaged') };
+  await assert.rejects(async () => {
+    for await (const chunk of decryptAge(input, archive as never)) size += chunk.length;
+  }, CorruptError);
+  assert.equal(size, 6 << 16);
 });
 
 test('reads several frames of zstd, and skips skippable ones', async () => {

@@ -9,11 +9,13 @@ import { eachRecord } from '../../../store/mvcc/records.ts';
 const VOTES_MAX = 1000;
 
 /**
- * Returns the prefixes that have built-in objects, the one with the most first. Any key counts
- * for the default, which also wins a tie.
+ * Returns the prefixes that have built-in objects, the one with the most first. The default wins a tie,
+ * and is last if it has only other keys.
  */
 export async function findRegistryPrefixes(rows: BackendView, pacer: Pacer): Promise<[string, ...string[]]> {
   const liveKeys = new Map<string, Set<string>>();
+  /** The prefixes that have or had a built-in object. */
+  const withObjects = new Set<string>();
   /** The prefix that has reached the limit last, with its slash. */
   let full: string | undefined;
   await eachRecord(rows, { pacer, report() {} }, ({ isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
@@ -23,13 +25,16 @@ export async function findRegistryPrefixes(rows: BackendView, pacer: Pacer): Pro
     if (prefix === undefined) return true;
     const keys = liveKeys.get(prefix) ?? new Set();
     liveKeys.set(prefix, keys);
+    if (!withObjects.has(prefix) && prefixOfObject(key) === prefix) withObjects.add(prefix);
     if (keys.size === VOTES_MAX) full = `${prefix}/`;
     else if (isTombstone) keys.delete(key);
     else keys.add(key);
     return liveKeys.size < VOTES_MAX;
   });
   const votesOf = (prefix: string): number =>
-    liveKeys.get(prefix)!.size + (prefix === REGISTRY_PREFIX ? 0.5 : 0);
+    (withObjects.has(prefix) ? VOTES_MAX + 1 : 0) +
+    liveKeys.get(prefix)!.size +
+    (prefix === REGISTRY_PREFIX ? 0.5 : 0);
   const [first = REGISTRY_PREFIX, ...others] = [...liveKeys.keys()].sort((a, b) => votesOf(b) - votesOf(a));
   return [first, ...others];
 }

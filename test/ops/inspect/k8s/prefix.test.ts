@@ -10,7 +10,8 @@ const CASES: ReadonlyArray<readonly [prefix: string, ...keys: string[]]> = [
   ['/kubernetes.io', '/openshift.io/routes/a/b', '/kubernetes.io/pods/a/b'],
   ['/tenants/a', '/other/pods/a/b', '/tenants/a/secrets/a/b', '/tenants/a/namespaces/a'],
   ['/other', '/registry/health', '/other/pods/a/b', '/other/pods/a/c'],
-  ['/registry', '/other/pods/a/b', '/registry/health'],
+  ['/registry', '/other/pods/a/b', '/registry/pods/a/b'],
+  ['/other', '/other/pods/a/b', '/registry/health'],
   ['/registry', 'plain'],
 ];
 
