@@ -45,7 +45,7 @@ export interface ListedBackup extends Pick<FolderEntry, 'sizeBytes' | 'modifiedM
   path: string;
   /** Set if `path` is a folder of gardener: the files that make up the backup. */
   parts?: readonly FolderEntry[];
-  /** Whether this is an older full backup of gardener, which the backup of its folder includes. */
+  /** Whether this is a file of gardener from before the newest full backup. */
   isSuperseded?: boolean;
 }
 

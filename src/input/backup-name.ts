@@ -104,12 +104,26 @@ export function findLastBreak<T extends BackupName>(backups: readonly T[]): Hist
 export function doubtAboutNewest(path: string, others: ReadonlyArray<{ path: string }>): string | undefined {
   const newest = parseBackupName(basename(path));
   if (!newest) return undefined;
-  const own = others.flatMap((other) => {
+  const named = others.flatMap((other) => {
     const name = parseBackupName(basename(other.path));
-    return other.path !== path && name?.clusterId === newest.clusterId ? { ...name, path: other.path } : [];
+    return other.path !== path && name ? { ...name, path: other.path } : [];
   });
+  const own = named.filter(({ clusterId }) => clusterId === newest.clusterId);
   const broken = findLastBreak([...own.filter(({ timeMs }) => timeMs < newest.timeMs), { ...newest, path }]);
-  const higher = own.findLast(({ revision }) => revision > newest.revision);
-  const [evidence, other] = higher ? ['the revision fell', higher] : [broken?.evidence, broken?.before];
+  const isHigher = ({ revision }: BackupName): boolean => revision > newest.revision;
+  const signs = [
+    ['the revision fell', own.findLast(isHigher)],
+    [broken?.evidence, broken?.before],
+    ['the cluster id changed and the revision fell', predecessorsOf(newest, named).findLast(isHigher)],
+  ] as const;
+  const [evidence, other] = signs.find(([, one]) => one) ?? [];
   return other && `${evidence}, as after a wipe or a restore: ${other.path} may have more data`;
+}
+
+/** Returns the backups of the clusters that have had none since the first backup of this cluster. */
+function predecessorsOf<T extends BackupName>(backup: BackupName, others: readonly T[]): T[] {
+  const own = others.filter(({ clusterId }) => clusterId === backup.clusterId);
+  const firstMs = own.reduce((first, { timeMs }) => Math.min(first, timeMs), backup.timeMs);
+  const active = new Set(others.filter(({ timeMs }) => timeMs >= firstMs).map(({ clusterId }) => clusterId));
+  return others.filter(({ clusterId }) => !active.has(clusterId));
 }

@@ -94,7 +94,7 @@ export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
       if (kind === 'segment' || isBackup(path)) return true;
       const head = headOf(path);
       if (KINDS_WITHOUT_KEYS.includes(kind)) return isSegment(head);
-      return head.some(isBinary) || ENCODED_START.test(latin1(head));
+      return !isPlainText(head);
     }
     const names = depth > 0 && isDirectory(path) ? listNames(path) : [];
     return names.some((name) => MEMBER_PARTS.includes(name) || mayHoldData(join(path, name), depth - 1));
@@ -103,6 +103,10 @@ export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
     throw error;
   }
 }
+
+/** Returns whether the start of a file is text, and not the encoding of a binary file. */
+export const isPlainText = (head: Uint8Array): boolean =>
+  !head.some(isBinary) && !ENCODED_START.test(latin1(head));
 
 /** Returns whether the path is a bbolt file. Throws `io.` errors. */
 export const holdsDatabase = (path: string): boolean => isFile(path) && isDatabase(headOf(path));

@@ -84,7 +84,7 @@ export class Scratch implements Disposable {
           ...options,
           folder: folder.path,
           parts,
-          checksAllFulls: archive && options.checksAllDeltas,
+          checksOlderFiles: archive && options.checksAllDeltas,
         });
       else if (folder && isS3Url(folder.path)) await this.#download(folder);
       await this.#copyLevel();
@@ -124,7 +124,7 @@ export class Scratch implements Disposable {
   }
 
   async #merge(
-    options: PrepareOptions & Pick<MergeJob, 'folder' | 'parts' | 'checksAllFulls'>,
+    options: PrepareOptions & Pick<MergeJob, 'folder' | 'parts' | 'checksOlderFiles'>,
   ): Promise<void> {
     const { mergeGardener } = await import('./gardener/merge.ts');
     const open = async (path: string): Promise<PlainFile> => {

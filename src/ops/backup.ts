@@ -24,6 +24,7 @@ import { formatId } from '../format/ids.ts';
 import { CLOCK_SKEW_MS } from '../input/backup-list.ts';
 import {
   type BackupName,
+  doubtAboutNewest,
   FAILED_SUFFIX,
   findLastBreak,
   formatBackupName,
@@ -51,6 +52,8 @@ import { streamBackup } from './snapshot/fetch.ts';
 
 /** No job runs this long, so an older part of a file is that of a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
+/** The compressed backup of an empty cluster is larger. */
+const STORED_BYTES_MIN = 256;
 
 export interface BackupOptions extends EndpointOptions {
   /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */
@@ -141,14 +144,11 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
     warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
 
-  // An empty file must not take the place of a backup.
+  // The stub of a file must not take the place of a backup.
+  const isStub = ({ sizeBytes = Infinity }: FolderEntry): boolean => sizeBytes < STORED_BYTES_MIN;
   const earlier = own
     .filter((one) => !FAILED_SUFFIX.test(one.name))
-    .sort((a, b) => Number(a.sizeBytes === 0) - Number(b.sizeBytes === 0));
-  if (own.length === 0 && entries.some((entry) => parseBackupName(entry.name)))
-    warnings.push(
-      `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
-    );
+    .sort((a, b) => Number(isStub(a)) - Number(isStub(b)));
   // Any backup of an earlier history may be the only good one with its data.
   // Names in the future have their order only among themselves.
   const future = earlier.filter(({ timeMs }) => timeMs > fetched.timeMs);
@@ -158,6 +158,13 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   if (broken && !regression)
     warnings.push(
       `${broken.evidence} at ${broken.first.path}, so it and all older backups are kept until you move them`,
+    );
+  const paths = entries.map((entry) => ({ path: childOf(folder, entry.name) }));
+  const doubt = broken || regression ? undefined : doubtAboutNewest(path, paths);
+  if (doubt) warnings.push(doubt);
+  else if (own.length === 0 && entries.some((entry) => parseBackupName(entry.name)))
+    warnings.push(
+      `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
     );
   const prunable = earlier.filter(({ timeMs }) => !broken || timeMs > broken.first.timeMs);
   const pruning = { destination, fetched, earlier: prunable, keep: options.keep };

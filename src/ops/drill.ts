@@ -143,6 +143,8 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     );
   }
   const { origin, verdict } = restored;
+  const recoveryNote =
+    verdict && !parts ? `rebuilt by a recovery (${verdict}), so the input itself may be damaged` : undefined;
   const digestNote = DIGEST_NOTES[restored.digest];
   return {
     ...served,
@@ -150,7 +152,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
     alarms: [...new Set(served.alarms)],
     isLossy: verdict === 'PARTIAL' || origin?.isLossy === true,
-    notes: [...(origin?.changes ?? []), ...(digestNote ? [digestNote] : [])],
+    notes: [recoveryNote, ...(origin?.changes ?? []), digestNote].filter((note) => note !== undefined),
     output,
     restoreMs,
     startMs,

@@ -17,6 +17,7 @@ import {
   looksLikeBackup,
   type ListOptions,
   noBackupError,
+  type SkippedFile,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
@@ -97,9 +98,8 @@ export async function recover(
   const unlisted = lists
     .flatMap((list) => list.skipped)
     .filter(({ path, isKnown }) => isKnown || !paths.some((one) => resolve(one) === resolve(path)));
-  const withData = unlisted.filter(
-    ({ path, isKnown }) => !isKnown && (isS3Url(path) ? !isNamedAsText(basename(path)) : mayHoldData(path)),
-  );
+  const withData: SkippedFile[] = [];
+  for (const one of unlisted) if (!one.isKnown && (await mayBeInput(one.path, context))) withData.push(one);
   const skipped = unlisted
     .filter((one) => !withData.includes(one))
     .map(({ path, reason }) => `${path} is skipped: ${reason}`);
@@ -109,13 +109,19 @@ export async function recover(
       `${path} is unreadable: ${message}${code === 'bundle.identity' ? `; ${hint}` : ''}`,
   );
   for (const { path } of withData)
-    reasons.push(`${path} may hold data of etcd, and must be passed on its own`);
+    reasons.push(`${path} may hold data of etcd, so pass it on its own or leave it out with --exclude`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
     inputs.push(await openDamagedInput(options.walDir, {}, context));
   return await inputs.reduce(
     (work, input) => input.withDisplayPaths(work),
     recoverOpened(inputs, { ...options, unreadable: reasons, skipped }, context),
   );
+}
+
+async function mayBeInput(path: string, context: Context): Promise<boolean> {
+  if (!isS3Url(path)) return mayHoldData(path);
+  const { mayHoldRemoteData } = await import('../input/s3/stray-data.ts');
+  return !isNamedAsText(basename(path)) && (await mayHoldRemoteData(path, context));
 }
 
 /** Throws `delta.alone` if the audit would have to place a state without a raft index. */

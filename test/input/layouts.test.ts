@@ -40,9 +40,7 @@ for (const [writer, filesOf] of Object.entries(LAYOUTS)) {
       const folder = await store(t, { ...(await filesOf(BACKUP, 1)), ...(await filesOf(BACKUP, 2)) });
       const { outcome, counts } = await verifyAll([folder]);
       assert.deepEqual([outcome, counts.good], ['good', 2]);
-      // A prefix that was not listed may hold anything.
-      const exclude = place === 'bucket' ? ['control'] : [];
-      assert.equal((await recover([folder], { exclude }, context)).verdict, 'CONSISTENT');
+      assert.equal((await recover([folder], {}, context)).verdict, 'CONSISTENT');
     });
 
     test(`names a zeroed backup of ${writer} in a ${place}`, async (t) => {
@@ -331,3 +329,11 @@ test('reads a time with only the hour, and one in milliseconds', () => {
     new Set([Date.parse('2026-03-02T09:00Z')]),
   );
 });
+
+for (const [place, store] of Object.entries(PLACES))
+  test(`takes only a subfolder with binary files for a missed input of recover, in a ${place}`, async (t) => {
+    const files = { 'a.db': BACKUP, 'logs/2026/job': Buffer.from('done\n'), 'old/b/c': BACKUP };
+    const folder = await store(t, files);
+    assert.equal((await recover([folder], {}, context)).verdict, 'PARTIAL');
+    assert.notEqual((await recover([folder], { exclude: ['old'] }, context)).verdict, 'PARTIAL');
+  });

@@ -145,7 +145,7 @@ test('takes more revisions than raft entries for another history', () => {
 test('doubts the newest backup only if an older one is of another history', () => {
   const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1 }, false);
   assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
-  assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n) }, { path }]), undefined);
+  assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n, 9001) }, { path }]), undefined);
 });
 
 test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
@@ -155,10 +155,22 @@ test('doubts the newest backup after a wipe, although the cluster has grown sinc
   assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
 });
 
-test('prunes an empty file before an older backup, and compares with a damaged one', async (t) => {
+test('doubts the newest backup if its cluster has replaced one with a higher revision', () => {
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1 }, false);
+  const paths = [nameOf(8n), path].map((one) => ({ path: one }));
+  assert.match(doubtAboutNewest(path, paths)!, /^the cluster id changed/);
+  assert.equal(doubtAboutNewest(path, [...paths, { path: nameOf(8n, 9001) }]), undefined);
+});
+
+test('stores a backup on a file system that refuses chmod', async (t) => {
+  const disk = { ...hastyDisk(), setMode: () => assert.fail('chmod was called') };
+  assert.equal((await run(await startBackupSource(t), scratch(t), {}, { disk })).failure, undefined);
+});
+
+test('prunes a stub before an older backup, and compares with a damaged one', async (t) => {
   const source = await startBackupSource(t, { revision: 9 });
   const [older, empty] = [nameOf(7n, 1), nameOf(7n, 2)];
-  const folder = writeFiles(scratch(t), { [older]: Buffer.alloc(1), [empty]: Buffer.alloc(0) });
+  const folder = writeFiles(scratch(t), { [older]: Buffer.alloc(600), [empty]: Buffer.alloc(20) });
   assert.deepEqual((await run(source, folder, { keep: 2 })).pruned, [join(folder, empty)]);
   writeFiles(folder, { [`${older.replace('-r2-', '-r10-')}.damaged`]: Buffer.alloc(1) });
   assert.equal((await run(source, folder)).failure?.code, 'backup.regressed');
@@ -256,7 +268,7 @@ test('passes over a member that has started a cluster of its own, and warns if i
   ];
   const folder = scratch(t);
   assert.equal((await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId, old.clusterId);
-  assert.match((await run(wiped, folder)).warnings.join(), /may be new or wiped/);
+  assert.match((await run(wiped, folder)).warnings.join(), /the cluster id changed/);
 });
 
 test('keeps a damaged backup under another name, and prunes nothing', async (t) => {

@@ -59,7 +59,9 @@ test('reports why the server exited, and removes the member', async (t) => {
     t,
     `echo "$2" >${log}; echo '{"level":"fatal","msg":"no","error":"too new"}' >&2; echo last; exit 2`,
   );
-  await assert.rejects(drill(BACKUP, { etcd }, context), { message: `${etcd} exited with 2: no: too new` });
+  await assert.rejects(drill(BACKUP, { etcd }, context), {
+    message: `${etcd} did not come up: it exited with 2: no: too new`,
+  });
   assert.equal(existsSync(readFileSync(log, 'utf8').trim().replace('--data-dir=', '')), false);
 });
 

@@ -131,7 +131,7 @@ export async function verifyAll(paths: readonly string[], options: ListOptions =
   const lists = await listInputs(paths, options, context);
   return await verifySeries(
     lists,
-    { verify: ({ path, parts }) => verifySnapshot(path, { parts }, context) },
+    { ...options, verify: ({ path, parts }) => verifySnapshot(path, { parts }, context) },
     context,
   );
 }

@@ -38,7 +38,9 @@ export async function* decryptAge(input: ChunkReader, archive: Archive): AsyncGe
     try {
       decrypter.addIdentity(identity);
     } catch {
-      throw new UsageError('usage', 'an identity is not a valid secret key of age');
+      throw new UsageError('usage', 'an identity is not a valid secret key of age', {
+        hint: 'check the file of --identity, in which a key is incomplete or mistyped',
+      });
     }
   }
   // The identities are tried in order, so this one is reached only if the header is valid and no other one fits.

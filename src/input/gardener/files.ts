@@ -43,6 +43,11 @@ export function gardenerPartsOf({ path, entries, isMember }: Folder): GardenerFi
   return fulls.length + deltas.length > 0 && !isMember ? parts : undefined;
 }
 
+/** Returns the deltas from before the newest full backup. */
+export function olderDeltasOf({ fulls, deltas }: GardenerFiles): GardenerFile[] {
+  return deltas.filter(({ timeMs }) => timeMs < (fulls.at(-1)?.timeMs ?? -Infinity));
+}
+
 /** The point to stop at. A field is infinite if it is not set. */
 export interface GardenerLimit {
   revision: number;

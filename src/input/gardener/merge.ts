@@ -6,13 +6,11 @@
  * consistent index is still that of the full backup.
  */
 import { disposableList } from '../../bytes/closing.ts';
-import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
 import type { Source } from '../../bytes/disk/source.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { CorruptError, type Finding, findingOf, ToolError } from '../../errors.ts';
-import { readParts } from '../../format/archive/reader.ts';
-import { assertDeltaDigest, type DeltaEvent, deltaRevisions } from '../../format/backup/delta.ts';
+import type { DeltaEvent } from '../../format/backup/delta.ts';
 import { schemaOfView } from '../../member/schema-reader.ts';
 import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
 import { boltTarget, createFile } from '../../store/new-file.ts';
@@ -21,7 +19,7 @@ import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts
 import { encodeIndex } from '../../store/schema/rows.ts';
 import type { Context } from '../context.ts';
 import type { FolderEntry } from '../folder-entry.ts';
-import { streamSourceOf } from '../sources.ts';
+import { readDelta } from './delta.ts';
 import {
   deltasAfter,
   fullsToTry,
@@ -31,6 +29,7 @@ import {
   gardenerFilesOf,
   type GardenerLimit,
   isOvertaken,
+  olderDeltasOf,
 } from './files.ts';
 import { DeltaHistory } from './history.ts';
 
@@ -51,7 +50,7 @@ export interface MergeOptions {
   checkFull?: ((source: Source, pacer: Pacer) => Promise<unknown>) | undefined;
   /** Compacts the result at its last revision. That drops the evidence of damage, so pass `checkFull` too. */
   compacts?: boolean | undefined;
-  /** Also checks the deltas that the result does not need. */
+  /** Also checks the deltas after the newest full backup that the result does not need. */
   checksAllDeltas?: boolean | undefined;
 }
 
@@ -64,8 +63,8 @@ export interface PlainFile {
 export interface MergeJob extends MergeOptions {
   folder: string;
   parts: readonly FolderEntry[];
-  /** Also checks the older full backups. A listing of a folder has them as backups of their own, but an archive does not. */
-  checksAllFulls?: boolean | undefined;
+  /** The listing of a folder has the files before the newest full backup as items of their own, but that of an archive does not. */
+  checksOlderFiles?: boolean | undefined;
   /** Path of the backup to create. */
   output: string;
   /** Unpacks a full backup. The file must exist for as long as the result is used. */
@@ -102,7 +101,7 @@ export async function mergeGardener(job: MergeJob, context: Context): Promise<Me
       continue;
     }
     if (base) bases.push(base);
-    if (base && !base.damage && !job.checksAllFulls) break;
+    if (base && !base.damage && !job.checksOlderFiles) break;
   }
   const base = bases.find(({ damage }) => !damage) ?? bases[0];
   const merged =
@@ -289,13 +288,14 @@ class Merge {
 
   /** Applies the deltas up to the limit or the first gap. Another delta can stand in for a damaged one. */
   async #applyDeltas(full: GardenerFile, history: DeltaHistory): Promise<void> {
-    const { checksAllDeltas, until } = this.#job;
+    const { checksAllDeltas, checksOlderFiles, until } = this.#job;
     const progress = this.#context.progress?.(`reading the deltas in ${this.#job.folder}`, {
       isPreparation: true,
     });
     const problems: Array<{ finding: Finding; delta: GardenerFile }> = [];
     const used = deltasAfter(full, history, this.#files);
     const deltas = [...new Set([...used, ...this.#files.deltas])];
+    const unchecked = new Set(checksOlderFiles ? [] : olderDeltasOf(this.#files));
     const applied: Array<{ delta: GardenerFile; revisionBefore: number }> = [];
     const conflicting: GardenerFile[] = [];
     let readBytes = 0;
@@ -310,12 +310,13 @@ class Merge {
       // Any delta with a revision of the result can contradict it.
       const isRelevant = !this.#isAtLimit(history) || delta.firstRevision <= history.revision;
       const isNeeded = index < used.length && isRelevant && !isBehindGap && !isOfOtherHistory(delta);
-      if (!isNeeded && !checksAllDeltas) continue;
+      if (!isNeeded && (!checksAllDeltas || unchecked.has(delta))) continue;
       progress?.((readBytes += delta.sizeBytes ?? 0), 0);
       const report = (finding: Finding): void => void problems.push({ finding, delta });
       applied.push({ delta, revisionBefore: history.revision });
       try {
-        for await (const events of this.#read(delta, report)) if (isNeeded) this.#add(events, history, delta);
+        for await (const events of readDelta(delta, report, this.#context))
+          if (isNeeded) this.#add(events, history, delta);
       } catch (error) {
         // gardener removes old deltas at any time.
         if (!isNeeded && error instanceof ToolError && error.code === 'io.not-found') continue;
@@ -379,35 +380,6 @@ class Merge {
       history.add(events, delta.path);
     else if (!isKnown) this.#nextMs = timeMs;
     if (!isKnown && kv.modRevision === history.revision) this.#lastUsedMs = delta.timeMs;
-  }
-
-  async *#read(
-    { path, sizeBytes, revision }: GardenerFile,
-    report: (finding: Finding) => void,
-  ): AsyncGenerator<DeltaEvent[]> {
-    const { disk, signal, identities } = this.#context;
-    const { progress: _, ...quiet } = this.#context;
-    using content = new ScratchFile(disk);
-    const input = await streamSourceOf(path)?.open(path, quiet, sizeBytes);
-    for await (const { chunks } of readParts(path, {
-      report,
-      input,
-      hasName: true,
-      disk,
-      signal,
-      identities,
-    }))
-      for await (const chunk of chunks) content.append(chunk);
-    await assertDeltaDigest(content, path, signal);
-    // The names decide the order and the relevance of the deltas, so a wrong one could hide revisions.
-    for await (const events of deltaRevisions(content, path, signal)) {
-      const held = events[0]!.kv.modRevision;
-      if (held > revision)
-        throw new CorruptError('delta.conflict', `${path} holds revision ${held}, beyond that in its name`, {
-          where: { file: path },
-        });
-      yield events;
-    }
   }
 
   /** Returns a file with a later revision that may be within the limit. Full backups are opened, because their names can be too low. */

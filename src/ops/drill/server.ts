@@ -77,8 +77,9 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
   };
   const explain = (problem: string): ToolError => {
     const lines = log.split('\n').filter((line) => line.trim() !== '');
-    const line = lines.find((one) => FATAL_LINE.test(one)) ?? lines.at(-1);
-    const reason = line === undefined ? '' : `: ${summarize(line)}`;
+    const fatal = lines.find((one) => FATAL_LINE.test(one));
+    const line = fatal ?? lines.at(-1);
+    const reason = line === undefined ? '' : `${fatal ? '' : '; its last output'}: ${summarize(line)}`;
     return new ToolError('drill.failed', `${options.label} ${problem}${reason}`);
   };
   try {
@@ -118,7 +119,7 @@ async function untilReady(
   for (;;) {
     new Pacer({ signal }).check();
     const ending = endingOf();
-    if (ending !== undefined) throw explain(ending);
+    if (ending !== undefined) throw explain(`did not come up: it ${ending}`);
     if (performance.now() > deadline) throw explain('did not answer within --start-timeout');
     const client = new Client({ endpoints: [clientUrl], failsFast: true, callTimeoutMs: ANSWER_TIMEOUT_MS });
     try {

@@ -495,6 +495,15 @@ test('takes the deltas for the newest backup, even if an older full backup was c
   assert.equal((await recover([folder], { newest: 1 }, context)).revision, 9);
 });
 
+test('reports a damaged delta from before the newest full backup on its own', async (t) => {
+  const folder = folderOf(t, full(3), cut(delta(4, 5)), full(6), delta(7, 9));
+  const { backups, newestGood } = await verifyAll([folder]);
+  const damaged = backups.filter(({ state }) => state === 'damaged').map(({ path }) => path);
+  assert.deepEqual(damaged, [join(folder, gardenerName('Incr', 4, 5))]);
+  assert.equal(newestGood?.revision, 9);
+  assert.equal((await verifyAll([folder], { newest: 1 })).outcome, 'good');
+});
+
 test('verifies the older full backups in an archive', async (t) => {
   const archive = tarOf({ ...cut(full(3)), ...full(5), ...delta(6, 7) });
   assert.equal((await verifyAll([join(folderOf(t, { 'a.tar': archive }), 'a.tar')])).outcome, 'damage');

@@ -106,6 +106,7 @@ export async function runVerify(
     {
       maxAgeMs: flags['max-age'],
       exclude: flags.exclude,
+      newest: flags.newest,
       isNightly,
       async verify({ path, parts }) {
         const report = await verifyOne(path, { ...options, parts }, context);
