@@ -1,6 +1,6 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
 import { resolve } from 'node:path';
-import { isThere } from '../bytes/disk/directory.ts';
+import { isDirectory, isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
@@ -58,7 +58,7 @@ export function listServices(root: Root): Host[] {
     (unit) => unit.isEnabled || isLockedByOther(memberDatabaseOf(`${dataDirOf(unit)}/member`)),
   );
   if (others.length + used.length > 0) return [...others, ...used];
-  const withData = units.filter((unit) => isThere(`${dataDirOf(unit)}/member`));
+  const withData = units.filter((unit) => isDirectory(`${dataDirOf(unit)}/member`));
   const stopped = readStoppedPod(root);
   return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
 }

@@ -225,7 +225,10 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
               'If its clients need a certificate, export ETCDCTL_CERT and ETCDCTL_KEY, and check again',
               doctorCommand(facts),
             )
-          : step('If it has just started, check again in a minute', doctorCommand(facts)),
+          : step(
+              'If it has just started or this host is busy, check again with more time',
+              `${doctorCommand(facts)} --timeout 10s`,
+            ),
       ],
     };
   }

@@ -33,6 +33,9 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod(`--snapshot-count=${SECRET}`), /must be a whole number/],
   [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
   [pod('--feature-gates=Nope=true'), /Nope/],
+  [pod('--log-format=text'), /json or console/],
+  [pod('--discovery-srv=a', '--initial-cluster=a=http://a:1'), /exclude each other/],
+  [pod('--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'), /is above/],
   [unit('DAEMON_ARGS=--name=a\nETCD_NAME='), /--name and ETCD_NAME are both set/],
   [
     { ...unit('ETCD_CONFIG_FILE=/c'), c: `initial-cluster-token: "${SECRET}\nname: [` },
@@ -215,6 +218,49 @@ test('names a single member that another cluster has called in the last minute',
   assert.deepEqual([await isNamedAt(59_000), await isNamedAt(61_000)], [true, false]);
 });
 
+test('warns of a single member that has begun anew beside its former data', async (t) => {
+  const warningsAt = async (revision: number): Promise<string[]> =>
+    diagnose(await factsOf(t, { formerData: { dataDir: '/old', revision } })).warnings.map(({ id }) => id);
+  assert.ok((await warningsAt(9)).includes('new-cluster'));
+  assert.ok(!(await warningsAt(1)).includes('new-cluster'));
+});
+
+test('does not blame signals for the end of a member without a WAL', async (t) => {
+  const run = {
+    startedMs: 0,
+    stoppedAfterMs: 9,
+    foreignRequestMs: 0,
+    lastError: undefined,
+    isFatal: false,
+  };
+  const isNamedWith = async (wal: 'used' | 'absent'): Promise<boolean> =>
+    diagnose(await factsOf(t, { isRunning: false, runs: [run, run], data: { wal } })).causes.some(
+      ({ id }) => id === 'killed',
+    );
+  assert.deepEqual([await isNamedWith('used'), await isNamedWith('absent')], [true, false]);
+});
+
+test('names a changed CA file only if the member lacks the leader of the others', async (t) => {
+  const { host, pairs } = await factsOf(t, {});
+  const loaded = { host, pairs, missingFiles: [], changedCaFiles: ['/ca.crt'] };
+  const causesWith = async (hasLeader: boolean): Promise<string[]> =>
+    (await diagnoseCluster(t, (peer) => peer, { hasLeader, loaded })).causes.map(({ id }) => id);
+  assert.deepEqual([await causesWith(false), await causesWith(true)], [['ca-not-loaded'], []]);
+});
+
+test('names the path, and no loss, if the data of the member lies in another directory', async (t) => {
+  const { times } = await factsOf(t, {});
+  const { causes } = await diagnoseCluster(t, (peer) => peer, {
+    hasLeader: false,
+    isRunning: false,
+    own: {},
+    data: { wal: 'absent' },
+    times: { ...times, newerSibling: '/old' },
+    siblingMemberId: 1n,
+  });
+  assert.match(causes[0]!.summary, /name another directory/);
+});
+
 test('names a missing revocation list only for a listener with TLS', async (t) => {
   const list = '--peer-crl-file=/etc/kubernetes/pki/etcd/none.crl';
   assert.deepEqual((await examine(t, pod(list))).causes, []);
@@ -247,6 +293,7 @@ test('does not start a member that would found a new cluster', async (t) => {
     report.causes[0]!.steps.flatMap(({ commands }) => commands),
     [],
   );
+  assert.match(doctorText(report), /^ +# mv /m);
 });
 
 for (const kind of ['k3s', 'rke2'])

@@ -13,9 +13,11 @@ const labelled = (label: string, lines: readonly string[]): string =>
   lines.map((line, at) => wrapped(`  ${at === 0 ? label : ''}`.padEnd(LABEL_WIDTH), line)).join('');
 
 function stepsText(steps: readonly RemedyStep[]): string {
-  const texts = steps.map(({ text, commands }, at) => {
-    const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', commands.length > 0 ? `${text}:` : text);
-    return heading + commands.map((command) => `     ${command}\n`).join('');
+  const texts = steps.map(({ text, commands, conditionalCommands = [] }, at) => {
+    // A conditional command does nothing if it is pasted with the others.
+    const lines = [...commands, ...conditionalCommands.map((command) => `# ${command}`)];
+    const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', lines.length > 0 ? `${text}:` : text);
+    return heading + lines.map((line) => `     ${line}\n`).join('');
   });
   const commandCount = steps.flatMap(({ commands }) => commands).length;
   return `${commandCount > 2 ? 'Run these in order, and stop if a command fails.\n' : ''}${texts.join('')}`;

@@ -91,6 +91,8 @@ export interface HostFacts {
   times: FileTimes;
   /** The owner of the WAL in `times.newerSibling`. */
   siblingMemberId: bigint | undefined;
+  /** The directory in `times.olderSiblings` that has the highest revision of this member. */
+  formerData: { dataDir: string; revision: number } | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;
@@ -202,7 +204,6 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const times = readFileTimes(host, {
     isSkeleton: data.wal === 'absent' || (data.wal === 'unused' && data.isBootstrapped === true),
   });
-  const sibling = times.newerSibling && join(times.newerSibling, MEMBER_DIRECTORY);
   const local = {
     hasCaKey: existsSync(host.root.resolve(`${PKI}/ca.key`)),
     denials: findDenials(host, pairs),
@@ -215,9 +216,9 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     strayEntry:
       data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,
-    siblingMemberId: sibling
-      ? readMemberSummary({ memberDir: sibling, walDir: join(sibling, WAL_DIRECTORY) }).memberId
-      : undefined,
+    siblingMemberId:
+      times.newerSibling === undefined ? undefined : readSummaryIn(times.newerSibling).memberId,
+    formerData: data.isBootstrapped ? findFormerData(times.olderSiblings, data) : undefined,
     copiedFrom,
   };
 
@@ -262,6 +263,22 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     runs,
     wasStalled: delays.max / 1e6 > options.timeoutMs / 4,
   };
+}
+
+function readSummaryIn(dataDir: string): MemberSummary {
+  const memberDir = join(dataDir, MEMBER_DIRECTORY);
+  return readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+}
+
+function findFormerData(dataDirs: readonly string[], own: MemberSummary): HostFacts['formerData'] {
+  const found = dataDirs.flatMap((dataDir) => {
+    const { memberId, schema, revision = 0 } = readSummaryIn(dataDir);
+    // A restore gives the member another id, but keeps its name.
+    const name = schema?.members.find(({ id }) => id === memberId)?.name;
+    const isOwn = memberId === own.memberId || own.schema?.members.some((one) => one.name === name);
+    return isOwn ? { dataDir, revision } : [];
+  });
+  return found.sort((a, b) => b.revision - a.revision)[0];
 }
 
 /** A CA file that has changed since the start of the process is left out, because its earlier content is unknown. */

@@ -28,9 +28,17 @@ export interface RemedyStep {
   text: string;
   /** Shell commands. If there are none, the operator must do the step by hand. */
   commands: string[];
+  /** Shell commands that do harm unless the condition in `text` holds, which only the operator can know. */
+  conditionalCommands?: string[];
 }
 
 export const step = (text: string, ...commands: string[]): RemedyStep => ({ text, commands });
+
+export const conditionalStep = (text: string, ...conditionalCommands: string[]): RemedyStep => ({
+  text,
+  commands: [],
+  conditionalCommands,
+});
 
 /** Returns the flags with which another command finds this host. */
 function hostFlags(host: Host): string {
@@ -89,10 +97,10 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
   if (facts.data.wal !== 'absent') return [step('Do not start etcd while force-new-cluster is set.')];
-  const start = facts.host.service?.start.join('; ') ?? 'its usual command';
   return [
-    step(
-      `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Only for a new, empty cluster, run: ${start}`,
+    conditionalStep(
+      `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`,
+      ...(facts.host.service?.start ?? []),
     ),
   ];
 }
@@ -100,9 +108,10 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
 /** Turns the commands that would act on this machine into text, if the files are those of another one. */
 export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
   if (!root.isForeign) return steps;
-  return steps.map(({ text, commands }) => {
+  return steps.map((given) => {
+    const { text, commands } = given;
     const remote = commands.filter((command) => !command.includes(root.path));
-    if (remote.length === 0) return { text, commands };
+    if (remote.length === 0) return given;
     return {
       text: `${text}, on that host with: ${remote.join('; ')}`,
       commands: commands.filter((one) => !remote.includes(one)),
@@ -220,7 +229,9 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
       step(
         `The cluster has a member named ${named.name} at ${named.peerUrls.join(', ')}. Give this one its own name in ${settingsPlace(facts.host)}.`,
       ),
-      ...(isSilent ? [step(`Only if that was the old URL of this host, run instead: ${remove}`)] : []),
+      ...(isSilent
+        ? [conditionalStep('Only if that was the old URL of this host, remove it instead', remove)]
+        : []),
       step('Show the remaining steps', doctorCommand(facts)),
     ];
   }

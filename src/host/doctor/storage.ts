@@ -185,6 +185,8 @@ export interface FileTimes {
   sourceMovedMs: number;
   /** A directory beside, above or below the data directory whose database was written later. */
   newerSibling: string | undefined;
+  /** The directories in those places whose databases were last written before the WAL was created. */
+  olderSiblings: string[];
 }
 
 /** `isSkeleton` means that the data directory holds only what a failed first start leaves, so that any other data is newer. */
@@ -198,13 +200,16 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
       ? listNames(path).map((name) => join(path, name))
       : [];
   const dataChangedMs = writtenMs(dataDir);
+  const walCreatedMs = timeOf(hostWalDirOf(host), 'birthtimeMs');
+  const siblings = [...childrenOf(parent), parent, ...childrenOf(dataDir)].filter(
+    (path) => path !== dataDir && writtenMs(path) > 0,
+  );
   return {
-    walCreatedMs: timeOf(hostWalDirOf(host), 'birthtimeMs'),
+    walCreatedMs,
     dataChangedMs,
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
-    newerSibling: [...childrenOf(parent), parent, ...childrenOf(dataDir)].find(
-      (path) => path !== dataDir && writtenMs(path) > (isSkeleton ? 0 : dataChangedMs),
-    ),
+    newerSibling: siblings.find((path) => isSkeleton || writtenMs(path) > dataChangedMs),
+    olderSiblings: siblings.filter((path) => writtenMs(path) < walCreatedMs),
   };
 }

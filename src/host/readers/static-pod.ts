@@ -21,7 +21,8 @@ import type { Root } from '../root.ts';
 import { type Launch, readLaunch, settingList, settingText, startsMember } from '../settings/launch.ts';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
-const MANIFEST = `${MANIFESTS}/etcd.yaml`;
+export const POD_MANIFEST_NAME = 'etcd.yaml';
+const MANIFEST = `${MANIFESTS}/${POD_MANIFEST_NAME}`;
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */

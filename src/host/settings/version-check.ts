@@ -10,7 +10,7 @@ import { isSupportedVersion, SUPPORTED_VERSIONS, type Version } from '../../stor
 import { readConfigFileLeniently, type Setting } from './config-file.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
-import { type EtcdSettings, isSwitchedOn, parseGoBoolean, settingList } from './launch.ts';
+import { type EtcdSettings, isSwitchedOn, parseGoBoolean, settingList, settingText } from './launch.ts';
 
 export interface ConfigVerdict {
   findings: Finding[];
@@ -96,7 +96,7 @@ export function launchErrorsOf(
     Number(values.get('heartbeat-interval')?.text ?? 100),
     Number(values.get('election-timeout')?.text ?? 1000),
   ];
-  invalid.push(...doubledPorts(settings));
+  invalid.push(...doubledPorts(settings), ...contradictions(settings, versions));
   if (heartbeatMs === 0) invalid.push('heartbeat-interval must be above 0');
   if (5 * heartbeatMs > electionMs || electionMs > 50_000)
     invalid.push('election-timeout must be from five times heartbeat-interval to 50000');
@@ -126,12 +126,31 @@ function doubledPorts(settings: EtcdSettings): string[] {
   });
 }
 
+/** Returns a sentence for each pair of settings that exclude each other. */
+function contradictions(settings: EtcdSettings, versions: readonly Version[]): string[] {
+  const has = (name: ServeFlag): boolean =>
+    settingText(settings, name) !== '' && versions.every((version) => isKnownTo(version, name));
+  const bootstraps = (['initial-cluster', 'discovery', 'discovery-srv'] as const).filter(has);
+  const isTls13Only = settingText(settings, 'tls-min-version') === 'TLS1.3';
+  const outputs = settingList(settings, 'log-outputs');
+  const rules = {
+    [`${bootstraps.join(' and ')} exclude each other`]: bootstraps.length > 1 && !settings.file,
+    'tls-min-version is above tls-max-version':
+      isTls13Only && settingText(settings, 'tls-max-version') === 'TLS1.2',
+    'cipher-suites cannot be set if tls-min-version is TLS1.3': isTls13Only && has('cipher-suites'),
+    'log-outputs cannot have default together with another output':
+      outputs.includes('default') && new Set(outputs).size > 1,
+  };
+  return Object.keys(rules).filter((text) => rules[text]);
+}
+
 /** The settings that accept only a few words. */
 const WORDS: Partial<Record<ServeFlag, readonly string[]>> = {
   'initial-cluster-state': ['new', 'existing'],
   'auto-compaction-mode': ['periodic', 'revision'],
   'tls-min-version': ['TLS1.2', 'TLS1.3'],
   'tls-max-version': ['TLS1.2', 'TLS1.3'],
+  'log-format': ['json', 'console'],
 };
 
 /** Returns undefined if the text is valid. */

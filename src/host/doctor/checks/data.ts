@@ -354,11 +354,7 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
     ...compaction,
     step('Shrink the databases. Each member pauses meanwhile', defrag),
     ...(silent
-      ? [
-          step(
-            `On the host of ${silent}, whose client port does not answer here, run: etcdkit ctl --host defrag`,
-          ),
-        ]
+      ? [step(`The client port of ${silent} does not answer here, so run etcdkit doctor on that host.`)]
       : []),
   ];
 }

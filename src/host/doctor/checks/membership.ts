@@ -88,7 +88,7 @@ const FOREIGN_REQUEST_AGE_MS_MAX = 60_000;
 
 /** The first node of kubeadm names no peers, so it founds a cluster whenever it starts without its data. */
 export const checkNewCluster: HostCheck = (facts) => {
-  const { host, data, times } = facts;
+  const { host, data, times, formerData } = facts;
   const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
   if (!data.isBootstrapped || knownMembersOf(facts).length > 1) return undefined;
   const avoid = 'Do not join other members to this one, and do not let a backup of it replace an older one.';
@@ -99,6 +99,17 @@ export const checkNewCluster: HostCheck = (facts) => {
       steps: [askPeerStep(facts)],
       avoid,
       isCurrent: true,
+    };
+  const revision = Math.max(1, facts.own.metrics?.revision ?? data.revision ?? 0);
+  if (formerData && formerData.revision > revision)
+    return {
+      summary: 'this member has founded a new cluster, although its former data lies in another directory',
+      proof: [
+        `${formerData.dataDir} has revision ${formerData.revision} of this member`,
+        `${dataDirOf(host)} was begun later, and is at revision ${revision}`,
+      ],
+      steps: [step(`Unless that is intended, correct the path in ${settingsPlace(host)}, and restart etcd.`)],
+      avoid,
     };
   if (host.kind !== 'kubeadm' || !isLate) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(

@@ -5,7 +5,7 @@ import { isNewer } from '../../../member/upgrade.ts';
 import { formatMinor, isSupportedVersion, knownVersion, type Version } from '../../../store/versions.ts';
 import type { SettingChanges } from '../../edit.ts';
 import { dataDirOf, etcdDataDirOf, type Host, mountOf } from '../../host.ts';
-import { freePathFor } from '../../readers/static-pod.ts';
+import { freePathFor, POD_MANIFEST_NAME } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
@@ -15,6 +15,7 @@ import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
   changeSteps,
+  conditionalStep,
   ctlCommand,
   isForced,
   doctorCommand,
@@ -54,6 +55,10 @@ export const checkDoubledManifest: HostCheck = (facts) => {
   const moves = fault.others.map(
     (path) => `mv ${pathArgument(path)} ${pathArgument(freePathFor(root, `unused-${basename(path)}`))}`,
   );
+  const usual = fault.others.find((path) => basename(path) === POD_MANIFEST_NAME);
+  const rename =
+    usual &&
+    step('Give it the name that kubeadm expects', `mv ${pathArgument(source)} ${pathArgument(usual)}`);
   return {
     summary: 'the kubelet has several manifests of etcd',
     proof: [
@@ -61,7 +66,11 @@ export const checkDoubledManifest: HostCheck = (facts) => {
       'the kubelet loads every file in that directory whose name does not start with a dot',
     ],
     steps: fault.isCertain
-      ? [step(`Keep only ${basename(source)}`, ...moves), ...(facts.isRunning ? [] : restartSteps(facts))]
+      ? [
+          step(`Keep only ${basename(source)}`, ...moves),
+          ...(facts.isRunning ? [] : restartSteps(facts)),
+          ...(rename && facts.isRunning ? [rename] : []),
+        ]
       : [
           step(
             'They use different data directories. Keep the one with the current data, and move the others out of that directory. etcdkit compare shows which data is newer.',
@@ -93,8 +102,9 @@ export const checkMovedManifest: HostCheck = (facts) => {
       doubt === undefined || wouldFoundCluster(facts)
         ? startSteps(facts)
         : [
-            step(
-              `It may be an old copy: ${doubt}. If its version and its data directory, ${dataDirOf(facts.host)}, are the current ones, run: ${facts.host.service!.start.join('; ')}`,
+            conditionalStep(
+              `It may be an old copy: ${doubt}. Start it only if its version and its data directory, ${dataDirOf(facts.host)}, are the current ones`,
+              ...facts.host.service!.start,
             ),
           ],
     avoid: 'Do not start it while the other members are being restored.',

@@ -120,6 +120,11 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
   ];
 }
 
+const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
+  step(
+    `Copy ${files} from ${hasPeers(facts) ? 'another member' : 'a backup of this host, or from a client'}.`,
+  );
+
 const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
 
 /** Returns a sentence for each side that listens with TLS, and has neither a certificate nor `auto-tls`. */
@@ -140,7 +145,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
     return {
       summary: 'a revocation list or a key for tokens is missing',
       proof: facts.missingFiles.map((path) => `${path} does not exist`),
-      steps: [step('Copy it from another member.'), ...(facts.isRunning ? [] : restartSteps(facts))],
+      steps: [putBackStep(facts, 'it'), ...(facts.isRunning ? [] : restartSteps(facts))],
       avoid: 'Do not remove the setting: it protects the cluster.',
     };
   }
@@ -183,7 +188,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
     ],
     steps:
       paths.length > 0
-        ? [step(`Copy ${paths.join(' and ')} from another member.`), ...restartSteps(facts)]
+        ? [putBackStep(facts, paths.join(' and ')), ...restartSteps(facts)]
         : issueSteps(facts, broken, 'create'),
     avoid: NO_NEW_CA,
     // etcd reads a CA file only at its start, and a key pair at each connection.
@@ -465,9 +470,22 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     (answers.length > 1 || found.length > 0);
   if (found.length === 0 && !hasWrongCa) return withoutClientCa(facts);
 
+  // One answer does not show which of two members has changed.
+  const isTie = answers.length === 1 && found.every(({ isRejection }) => isRejection);
+  const replaceCa = (path: string): RemedyStep[] =>
+    isTie
+      ? [
+          step(
+            `Only one peer has answered, so the fault can be on either host. Compare ${path} on all members, and correct the one that has changed.`,
+          ),
+        ]
+      : [
+          step(`Copy ${path} from another member, and issue this member's certificates from that CA.`),
+          ...restartSteps(facts),
+        ];
   return {
     summary: hasWrongCa
-      ? 'this member has another CA than its peers'
+      ? `this member and ${answers.length > 1 ? 'its peers' : 'a peer'} have different CAs`
       : 'a certificate has the wrong names, purpose or CA',
     proof: [
       ...found.map(({ text }) => text),
@@ -475,14 +493,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
         ? answers.map(({ url }) => `the certificate of ${url} is not signed by a CA in ${authorities.path}`)
         : []),
     ],
-    steps: hasWrongCa
-      ? [
-          step(
-            `Copy ${authorities.path} from another member, and issue this member's certificates from that CA.`,
-          ),
-          ...restartSteps(facts),
-        ]
-      : mismatchSteps(facts, found),
+    steps: hasWrongCa ? replaceCa(authorities.path) : mismatchSteps(facts, found),
     avoid: 'Do not turn the verification off: any host could then read and change the data.',
   };
 };
