@@ -4,6 +4,7 @@ import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
 import { FAILED_SUFFIX } from '../input/backup-name.ts';
+import { isNamedAsBackup } from '../input/layouts.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 
@@ -32,8 +33,9 @@ export async function withNewestBackup(
     ...words,
   ].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
-  const isSuspect = FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
-  const doubt = isSuspect ? `its newest file, ${newest.path}, is not a good backup` : list.doubt;
+  const isStranger = !isNamedAsBackup(newest.path) && backups.some((one) => isNamedAsBackup(one.path));
+  const isSuspect = isStranger || FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
+  const doubt = isSuspect ? `its newest file, ${newest.path}, may not be a good backup` : list.doubt;
   return new ToolError(error.code, message, {
     hint: doubt
       ? `${doubt}; to list them: etcdkit verify ${pathArgument(directory)} --summary`

@@ -2,7 +2,7 @@
 import { userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
-import type { FlagValues } from './flags.ts';
+import { flagText, type FlagValues } from './flags.ts';
 import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';
 
@@ -54,12 +54,18 @@ export function askedCluster(
  * endpoint and no such etcd. A flag that selects the host comes before `ETCDCTL_ENDPOINTS`.
  */
 export async function askedOrHostCluster(
-  call: HostCall & { flags: FlagValues<typeof CONNECTION_FLAGS> & { host?: boolean } },
+  call: HostCall & {
+    given: ReadonlyMap<string, string>;
+    flags: FlagValues<typeof CONNECTION_FLAGS> & { host?: boolean };
+  },
 ): Promise<EndpointOptions | undefined> {
   const { flags, environment } = call;
   const isSelected = flags.host === true || flags.root !== undefined || flags.installation !== undefined;
   const isAsked = flags.endpoints.length > 0;
   const asked = askedCluster(flags, environment);
+  // An unset variable of a script must not select another cluster.
+  if (call.given.has('endpoints') && flags.endpoints.every((one) => one === ''))
+    throw new UsageError('usage.arguments', `${flagText('endpoints')} is empty`);
   if (asked && (isAsked ? !flags.host : !isSelected)) return asked;
   const own = await readHostConnection(call, { isAnnounced: !isAsked }).catch((error: unknown) => {
     if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;

@@ -53,7 +53,8 @@ export class Progress {
       const now = options.now();
       if (now - this.#beganAt < APPEARS_AFTER_MS || now - this.#drawnAt < REDRAW_MS) return;
       this.#drawnAt = now;
-      const amount = done > 0 && (isPreparation || total <= 0) ? ` ${humanizeBytes(done)}` : '';
+      const whole = total >= done ? ` of ${humanizeBytes(total)}` : '';
+      const amount = done > 0 && (isPreparation || total <= 0) ? ` ${humanizeBytes(done)}${whole}` : '';
       this.#draw(label, `${amount}  ${clock((now - this.#beganAt) / 1000)}`);
     };
   }

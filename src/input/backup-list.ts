@@ -17,6 +17,7 @@ import { type Folder, localEntryOf, readFolder } from './folder.ts';
 import { gardenerFilesOf } from './gardener/files.ts';
 import {
   type BackupLayout,
+  backupOfCompanion,
   isGardenerFolder,
   isNamedAsTemporary,
   layoutOfCompanion,
@@ -239,7 +240,7 @@ async function addFolder(
 /** Returns the backups that are absent although their companions exist, as after a job that has failed halfway. */
 function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: Walk): ListedBackup[] {
   return entries.flatMap(({ name, modifiedMs }) => {
-    const expected = isExcluded(name) ? undefined : layoutOfCompanion(name)?.backupOfCompanion?.(name);
+    const expected = isExcluded(name) ? undefined : backupOfCompanion(name);
     if (expected === undefined || isExcluded(expected)) return [];
     const isAbandoned = (one: FolderEntry): boolean =>
       isNamedAsTemporary(one.name) && Date.now() - (one.modifiedMs ?? Infinity) > WRITING_MS_MAX;

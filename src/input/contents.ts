@@ -1,5 +1,5 @@
 /** Selects the database or member directory in an archive, by file names and first bytes. */
-import { basename, dirname } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import { containerOfStart } from '../format/archive/container.ts';
 import { nameWithin } from '../format/archive/reader.ts';
 import {
@@ -11,6 +11,7 @@ import {
 } from '../format/datadir.ts';
 import { isDatabase, isLevelFile } from './file-type.ts';
 import {
+  backupOfCompanion,
   isBackupEntry,
   isNamedAsBackup,
   layoutOfCompanion,
@@ -136,7 +137,10 @@ export class Contents {
       const backup = layoutOfFolder(basename(folder), names)?.folder?.backup;
       const isLost = backup !== undefined && !names.includes(backup) && !names.includes(nameWithin(backup));
       const isChosen = this.choices.some((choice) => `${choice}/`.startsWith(`${folder}/`));
-      return isLost && !isChosen ? `${folder}/${backup}` : [];
+      const orphaned = names
+        .flatMap((name) => backupOfCompanion(name) ?? backupOfCompanion(`${name}.gz`) ?? [])
+        .filter((expected) => !names.some((name) => name.startsWith(expected) && !reasonToSkip(name)));
+      return [...(isLost && !isChosen ? [backup] : []), ...orphaned].map((name) => join(folder, name));
     });
   }
 

@@ -40,7 +40,7 @@ const KOPS_META = '_etcd_backup.meta';
 const LAYOUTS: readonly BackupLayout[] = [
   {
     writer: 'k3s and RKE2',
-    backup: /\/(?:etcd-snapshot|on-demand)-[^/]+-\d{10}(?:\.zip)?$/,
+    backup: /\/[^/]+-[^/]+-1\d{9}(?:\.zip)?$/,
     companion: /^\.metadata$/,
   },
   {
@@ -162,6 +162,10 @@ export const mayBeKubespray = (names: readonly string[]): boolean =>
 export function layoutOfCompanion(name: string, own?: BackupLayout): BackupLayout | undefined {
   return own?.folder?.companion === name ? own : LAYOUTS.find(({ companion }) => companion?.test(name));
 }
+
+/** Returns the name of the backup that is written together with a companion of this name, if there is one. */
+export const backupOfCompanion = (name: string): string | undefined =>
+  layoutOfCompanion(name)?.backupOfCompanion?.(name);
 
 /** Returns the reason why a file of this name beside backups is not one itself, if there is any. */
 export function reasonToSkip(name: string): string | undefined {

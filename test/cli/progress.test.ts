@@ -64,7 +64,7 @@ test('gives each phase a share of one bar, which never moves back', () => {
     [
       '0%  downloading 4.0 kB  1s',
       '50%  reading  2s',
-      '50%  unpacking 1 B  3s',
+      '50%  unpacking 1 B of 4 B  3s',
       '75%  writing  4s',
       '75%  unexpected  5s',
     ],

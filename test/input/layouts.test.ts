@@ -337,3 +337,20 @@ for (const [place, store] of Object.entries(PLACES))
     assert.equal((await recover([folder], {}, context)).verdict, 'PARTIAL');
     assert.notEqual((await recover([folder], { exclude: ['old'] }, context)).verdict, 'PARTIAL');
   });
+
+test('misses the backup of a companion in an archive too', async (t) => {
+  const companion = gzipSync(tarOf({ 'tls.crt': Buffer.from('text'), 'tls.key': Buffer.from('text') }));
+  const files = {
+    'snapshot_2026-03-01_090000.db': BACKUP,
+    'static_kuberesources_2026-03-01_090000.tar.gz': companion,
+  };
+  const outcomeOf = async (more: Files): Promise<string> =>
+    (await verifyAll([writeFiles(scratch(t), { 'a.tar': tarOf({ ...files, ...more }) })])).outcome;
+  assert.equal(await outcomeOf({}), 'good');
+  assert.equal(await outcomeOf({ 'static_kuberesources_2026-03-02_090000.tar.gz': companion }), 'damage');
+});
+
+test('requires the SHA-256 of a backup of k3s with any name', async (t) => {
+  const folder = writeFiles(scratch(t), { 'mine-node1-1772442000': BACKUP.subarray(0, -TRAILER_SIZE) });
+  assert.equal((await verifyAll([folder])).outcome, 'damage');
+});

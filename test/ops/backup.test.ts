@@ -239,6 +239,15 @@ test('takes no backup of a member that has replaced the compared one behind an e
   assert.match(warnings.join(), /no longer leads to member 1/);
 });
 
+test('compares the only endpoint with the members that it lists, except those of another cluster', async (t) => {
+  const others = await Promise.all([2n, 3n].map((memberId) => startBackupSource(t, { memberId })));
+  const outvoted = await startBackupSource(t, { hash: 2, others });
+  assert.equal((await run(outvoted, scratch(t))).endpoint, others[0]!.endpoint);
+  for (const other of others) other.clusterId = 8n;
+  const { endpoint, warnings, failure } = await run(outvoted, scratch(t));
+  assert.deepEqual([endpoint, warnings, failure], [outvoted.endpoint, [], undefined]);
+});
+
 test('takes the later of two members that differ, and prunes nothing', async (t) => {
   const [first, later] = await Promise.all(
     [{ revision: 4 }, { memberId: 2n }].map((over) => startBackupSource(t, over)),

@@ -1,5 +1,6 @@
 /** A member from which `backup` can take backups. A test sets its state. */
 import type { TestContext } from 'node:test';
+import { memberListResponse } from '../../src/format/proto/cluster-service.ts';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';
 import { alarmResponse, hashKvResponse, statusResponse } from '../../src/format/proto/maintenance-service.ts';
 import { ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
@@ -20,6 +21,8 @@ export interface BackupSource {
   isDamaged: boolean;
   /** Whether the alarm CORRUPT names it. */
   isCorrupt: boolean;
+  /** The other members in its member list. */
+  others: BackupSource[];
   /** Runs after the state for a backup is fixed, and before it is sent. */
   beforeSending: () => Promise<unknown>;
 }
@@ -37,6 +40,7 @@ export async function startBackupSource(
     revision: 5,
     isDamaged: false,
     isCorrupt: false,
+    others: [] as BackupSource[],
     beforeSending: async () => {},
     ...over,
   };
@@ -70,6 +74,10 @@ export async function startBackupSource(
         alarmResponse.encode({ alarms: [{ memberId: 1n, alarm: ALARM_TYPE.corrupt }] }),
       '/etcdserverpb.Maintenance/HashKV': () =>
         hashKvResponse.encode({ hash: source.hash, compactRevision: source.compactRevision }),
+      '/etcdserverpb.Cluster/MemberList': () =>
+        memberListResponse.encode({
+          members: source.others.map((one) => ({ id: one.memberId, clientUrls: [one.endpoint] })),
+        }),
       '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
     },
   );

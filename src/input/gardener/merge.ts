@@ -127,7 +127,7 @@ class Merge {
   /** Time in the name of the last delta that has added a revision. */
   #lastUsedMs = 0;
   /** A sentence for each full backup that is unreadable or fails its SHA-256. */
-  readonly #fullDamage: string[] = [];
+  readonly #fullDamage: Array<{ timeMs: number; text: string }> = [];
   /** The first of those full backups. */
   #damagedFull: GardenerFile | undefined;
   /** The first contradiction between the files. */
@@ -190,7 +190,7 @@ class Merge {
     const { code, message } = error;
     const isOwn = error.where?.file === path;
     const text = isOwn ? message : `${path} is damaged: ${message}`;
-    this.#fullDamage.push(text);
+    this.#fullDamage.push({ timeMs: file.timeMs, text });
     this.findings.push({ code, severity: 'lossy', message: text, where: { file: path }, affects: 'archive' });
     return undefined;
   }
@@ -227,9 +227,11 @@ class Merge {
     const { baseRevision, revision } = history;
     if (until !== undefined && revision > baseRevision) await this.#compareWithNextFull(file, history);
     // Even if the deltas make up for a damaged full backup, its users and roles are lost.
-    const fullDamage = this.#fullDamage.map((message) =>
-      damage ? `${message}; any value may be wrong` : `${message}; ${file.name} is used instead`,
-    );
+    const fullDamage = this.#fullDamage
+      .filter(({ timeMs }) => !this.#job.checksOlderFiles || timeMs >= file.timeMs)
+      .map(({ text }) =>
+        damage ? `${text}; any value may be wrong` : `${text}; ${file.name} is used instead`,
+      );
     const losses = [
       ...fullDamage,
       ...this.#lostEnd(file, revision, await this.#laterFile(file, revision)),

@@ -206,6 +206,13 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
   [/ExpiredToken|TokenRefreshRequired/, 'io.permission', 'the credentials have expired', 'renew them'],
   [/^(?:Credentials|Token)ProviderError$/, 'io.permission', 'no credentials were found', CREDENTIALS_HINT],
   [/^Invalid\w*(?:KeyId|Token)|^Signature/, 'io.permission', 'the credentials are wrong', CREDENTIALS_HINT],
+  [
+    /^AuthorizationHeaderMalformed$|Redirect$/,
+    's3.failed',
+    'the region may be wrong',
+    'set AWS_REGION to that of the bucket',
+  ],
+  [/^RequestTimeTooSkewed$/, 's3.failed', 'the clocks differ', 'correct the clock of this host'],
   [/^AccessDenied/, 'io.permission', 'access is denied', 'check the policy of the bucket; see docs/s3.md'],
   [
     /^ProxyAuthenticationRequired$/,

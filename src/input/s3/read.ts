@@ -11,6 +11,9 @@ import { parseS3Url } from './url.ts';
 /** Number of consecutive attempts without a new byte, after which a download fails. */
 const ATTEMPTS_MAX = 3;
 const RETRY_DELAY_MS = 100;
+/** Longest outage that a download waits for, once it has begun. */
+const OUTAGE_MS_MAX = 10_000;
+const OUTAGE_DELAY_MS = 1000;
 const NOT_FOUND = 404;
 
 /** Returns the objects and prefixes directly below `url`, sorted by name. */
@@ -127,6 +130,19 @@ function startDownload(
   });
 }
 
+/** Repeats a request while the server is unavailable. The retries of the SDK end within a second. */
+async function afterOutage<T>(request: () => Promise<T>, limitMs: number): Promise<T> {
+  const endMs = performance.now() + limitMs;
+  for (; ; await sleep(OUTAGE_DELAY_MS)) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!(error instanceof ToolError) || error.code !== 's3.failed' || performance.now() > endMs)
+        throw error;
+    }
+  }
+}
+
 /**
  * Yields the bytes of an object, and resumes after a stalled or cut body. Throws `s3.` and `io.` errors, and
  * `s3.changed` if the object does not have the size with which it was listed.
@@ -145,7 +161,8 @@ export async function* readObject(
   let first: Download | undefined;
   let doneBytes = 0;
   for (let attempt = 1; ; attempt++) {
-    const download = await startDownload(url, doneBytes, { first, listedBytes }, context);
+    const start = (): Promise<Download> => startDownload(url, doneBytes, { first, listedBytes }, context);
+    const download = await (first ? afterOutage(start, Math.min(timeoutMs, OUTAGE_MS_MAX)) : start());
     first ??= download;
     if (first.sizeBytes !== (listedBytes ?? first.sizeBytes)) {
       first.body.destroy();

@@ -1,5 +1,6 @@
 /** Chooses the members from which a backup may be taken. */
 import type { Client } from '../../client/client.ts';
+import { usesTls } from '../../client/pool.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, type ErrorCode, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
@@ -98,6 +99,29 @@ export async function withMember<T extends object>(
   });
 }
 
+/**
+ * Returns the other healthy members of a cluster, at the URLs that they advertise. One member alone
+ * cannot show that its data is wrong. These URLs were not asked for, so their failures are not reported.
+ */
+async function probeOthers(
+  server: EndpointOptions,
+  known: HealthyMember,
+  signal: AbortSignal | undefined,
+): Promise<HealthyMember[]> {
+  const list = await withMember(server, known, signal, (client) =>
+    client.call('MemberList', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
+  ).catch(failureOfMember);
+  // The password of a user must not leave TLS.
+  const scheme = usesTls(known.endpoint, server) ? 'https://' : 'http://';
+  const urls = (list instanceof ToolError ? [] : list.members)
+    .filter(({ id }) => id !== known.memberId)
+    .flatMap(({ clientUrls }) => clientUrls.filter((url) => url.startsWith(scheme)));
+  const answers = await Promise.all(
+    urls.map((endpoint) => probeMember({ ...server, endpoint }, [], signal).catch(failureOfMember)),
+  );
+  return answers.flatMap((one) => (one instanceof ToolError || one.clusterId !== known.clusterId ? [] : one));
+}
+
 /** The errors after which another member may succeed. */
 const MEMBER_FAILURES: readonly ErrorCode[] = [
   'rpc.status',
@@ -145,6 +169,7 @@ export async function chooseMembers(
   const peersOf = (member: HealthyMember): HealthyMember[] =>
     healthy.filter((one) => one.clusterId === member.clusterId);
   const [best] = healthy.toSorted((a, b) => peersOf(b).length - peersOf(a).length || b.revision - a.revision);
+  if (best && endpoints.length === 1) healthy.push(...(await probeOthers(server, best, signal)));
   const members = best ? peersOf(best).sort((a, b) => Number(a.isCorrupt) - Number(b.isCorrupt)) : [];
   for (const { endpoint, clusterId } of healthy.filter((one) => !members.includes(one)))
     errors.push(

@@ -51,6 +51,15 @@ test('resumes a body that is cut again and again', async (t) => {
   assert.ok(stub.requests.filter(({ headers }) => headers.range && headers['if-match']).length >= 5);
 });
 
+test('resumes after an outage that outlasts the retries of a request', async (t) => {
+  const stub = await stubWith(t);
+  let refusedCount = 0;
+  cutBodies(stub, 8000, () => {
+    stub.intercept = (_, response) => ++refusedCount <= 4 && sendError(response, 503, 'SlowDown');
+  });
+  assert.equal((await verifySnapshot(URL, {}, context)).verdict, 'GOOD');
+});
+
 test('does not take the empty answer of a gateway for an empty object', async (t) => {
   const stub = await stubWith(t);
   stub.intercept = (_, response) => Boolean(response.writeHead(200, { 'Content-Length': 0 }).end());

@@ -147,6 +147,11 @@ function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
   const lines = [
     ...summary.skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
     ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),
+    ...(summary.backups.some(
+      ({ state, problem }) => state === 'unchecked' && problem?.code === 'kind.unknown',
+    )
+      ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
+      : []),
     ...(summary.isTooOld ? [`Error: ${tooOldText(summary, limit)}`] : []),
   ];
   for (const line of lines) writeNotice(line);
