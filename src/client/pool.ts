@@ -10,7 +10,7 @@ import { RpcError, STATUS } from '../rpc/status.ts';
 import { Channel, type ChannelOptions, parseEndpoint } from './channel.ts';
 import { UnsentError } from './client-stream.ts';
 import { logIn, type UserLogin } from './login.ts';
-import { classify } from './retry.ts';
+import { classify, lacksLeader } from './retry.ts';
 
 const KEEP_ALIVE = { intervalMs: 10_000, timeoutMs: 10_000 };
 /** Time after which the next endpoint is tried in parallel. */
@@ -81,10 +81,16 @@ class Endpoint {
       this.#channels = [...this.#channels.filter(({ hasCalls }) => hasCalls), channel];
     }
     try {
-      const call = { signal: this.#settings.signal, timeoutMs: LOGIN_TIMEOUT_MS };
+      // A member without a leader would let the login wait.
+      const call = {
+        signal: this.#settings.signal,
+        timeoutMs: LOGIN_TIMEOUT_MS,
+        metadata: { hasleader: 'true' },
+      };
       const metadata = this.#user ? await logIn(channel, this.#user, call) : {};
       return (this.link = { endpoint: this, channel, metadata });
     } catch (error) {
+      if (lacksLeader(error)) throw new UnsentError(`${this.name}: ${(error as Error).message}`, error);
       throw isTransient(error) ? new UnsentError(error.message, error) : error;
     }
   }

@@ -204,3 +204,18 @@ test('reads only the first document of a configuration, and finds a port that it
     'listen-client-urls and listen-metrics-urls both have 127.0.0.1:2379',
   ]);
 });
+
+test('finds k3s below the data-dir of its configuration or its unit, and not its old copy', (t) => {
+  const files = {
+    'var/lib/rancher/k3s/server/db/etcd/config': 'name: old',
+    'a/server/db/etcd/config': 'name: a',
+    'b/server/db/etcd/config': 'name: b',
+    'etc/rancher/k3s/config.yaml.d/1.yaml': 'data-dir: /a',
+  };
+  const unit = {
+    'etc/systemd/system/k3s.service': "[Service]\nExecStart=/bin/k3s server \\\n '--data-dir=/b'\n",
+  };
+  const nameIn = (more = {}): string | undefined =>
+    findHost({ root: hostTree(t, { ...files, ...more }) }).settings.values.get('name')?.text;
+  assert.deepEqual([nameIn(), nameIn(unit)], ['a', 'b']);
+});

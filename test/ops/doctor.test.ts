@@ -184,6 +184,17 @@ test('tells an isolated member from a lost quorum, and from a stalled check', as
   assert.deepEqual(await causesWith({ wasStalled: true, own: { peer: { url: '', members: MEMBERS } } }), []);
 });
 
+test('names the certificates of peers that answer, and not the network', async (t) => {
+  const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, distrust: 'CERT_HAS_EXPIRED' }), {
+    hasLeader: false,
+    ledMembers: MEMBERS.slice(1),
+  });
+  assert.deepEqual(
+    causes.map(({ id }) => id),
+    ['peer-untrusted'],
+  );
+});
+
 test('warns of a peer without a leader, and does not judge one without a client port', async (t) => {
   const leaderless = await diagnoseCluster(
     t,
@@ -249,14 +260,15 @@ test('names a changed CA file only if the member lacks the leader of the others'
 });
 
 test('names the path, and no loss, if the data of the member lies in another directory', async (t) => {
-  const { times } = await factsOf(t, {});
   const { causes } = await diagnoseCluster(t, (peer) => peer, {
     hasLeader: false,
     isRunning: false,
     own: {},
     data: { wal: 'absent' },
-    times: { ...times, newerSibling: '/old' },
-    siblingMemberId: 1n,
+    siblingMembers: [
+      { dataDir: '/other', id: 9n },
+      { dataDir: '/old', id: 1n },
+    ],
   });
   assert.match(causes[0]!.summary, /name another directory/);
 });

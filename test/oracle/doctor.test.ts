@@ -272,6 +272,23 @@ test(
   },
 );
 
+for (const [version, flags] of [
+  ['3.4', {}],
+  ['3.5', { 'enable-v2': 'true', 'listen-metrics-urls': undefined }],
+] as const)
+  test(
+    `writes no entry to etcd ${version} with the v2 handler of /health`,
+    { skip: fullOnly || skip },
+    async (t) => {
+      const [a] = (await Site.start(t, 'systemd', version, flags)).nodes;
+      const indexOf = async (): Promise<string | undefined> =>
+        /"RaftIndex" : (\d+)/.exec((await a.etcdctl('endpoint', 'status', '-w', 'fields')).stdout)![1];
+      const before = await indexOf();
+      await assertNoAlarm(a);
+      assert.equal(await indexOf(), before);
+    },
+  );
+
 test('the other commands take their settings from a kubeadm host', { skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6', { 'experimental-initial-corrupt-check': 'true' });
   const [a, b, c] = site.nodes;

@@ -1,13 +1,14 @@
 /** The `watch` command. */
 import { once } from 'node:events';
 import { quote } from '../../bytes/text/go-text.ts';
+import { lacksLeader } from '../../client/retry.ts';
 import { type Watch, WatchCanceledError } from '../../client/watch.ts';
 import { UsageError } from '../../errors.ts';
 import { responseHeader } from '../../format/proto/kvpb.ts';
 import { type Event, event, EVENT_TYPE } from '../../format/proto/mvccpb.ts';
 import { type WatchResponse, watchResponse } from '../../format/proto/watchpb.ts';
 import { flagText, type Flags } from '../flags.ts';
-import { writeError, writeBuffered } from '../output.ts';
+import { writeError, writeBuffered, writeNotice } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { type CtlArguments, type CtlCall, defineCtlCommand } from './command.ts';
@@ -95,7 +96,13 @@ async function openWatch(call: WatchCall, asked: Asked): Promise<Watch> {
     prevKv: flags['prev-kv'],
     progressNotify: flags['progress-notify'],
   };
-  return (await call.client()).watch(request, { yieldsCreated: true });
+  let isReported = false;
+  const onFailure = (error: unknown): void => {
+    if (isReported || !lacksLeader(error)) return;
+    isReported = true;
+    writeNotice('Warning: a member has no leader; the watch goes on when an endpoint has one');
+  };
+  return (await call.client()).watch(request, { yieldsCreated: true, onFailure });
 }
 
 /** Prints the responses of a watch. Returns true if the server cancels it, and false if stdout is closed. */

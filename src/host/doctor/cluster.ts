@@ -67,6 +67,8 @@ export interface Absentee {
   member: Member;
   /** Whether that is proven. Otherwise the member may only have rejected the credentials of this process. */
   isCertain: boolean;
+  /** Whether it has answered, but with a certificate that this member rejects. */
+  isUntrusted: boolean;
   /** A sentence with its name, its URL and the reason. */
   text: string;
 }
@@ -99,7 +101,8 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
     return {
       member,
       isCertain: other !== undefined || failure?.kind !== 'rejected' || isAcceptedElsewhere,
-      text: `${nameOfMember(member)} at ${url}: ${reason}`,
+      isUntrusted: distrust !== undefined,
+      text: `${nameOfMember(member)} at ${url}${hasStarted(member) ? '' : ', which has never started'}: ${reason}`,
     };
   });
 }

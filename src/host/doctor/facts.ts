@@ -10,16 +10,24 @@ import type { VerifyReport } from '../../check/report.ts';
 import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { alarmName } from '../../format/proto/rpcpb.ts';
 import { findStrayEntry } from '../../member/paths.ts';
 import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
-import type { MinorVersion } from '../../store/versions.ts';
+import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { PKI } from '../readers/static-pod.ts';
-import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
+import { isKnownTo } from '../settings/known-flags.ts';
+import {
+  type EtcdSettings,
+  initialMembersOf,
+  isSwitchedOn,
+  settingList,
+  settingText,
+} from '../settings/launch.ts';
 import {
   type MachineFacts,
   readHostVersion,
@@ -32,6 +40,7 @@ import {
   askClientPort,
   askHash,
   askHealth,
+  askHealthByRead,
   askMetrics,
   askPeer,
   type MemberHealth,
@@ -89,8 +98,8 @@ export interface HostFacts {
   copiedFrom: Member | undefined;
   nested: NestedMember | undefined;
   times: FileTimes;
-  /** The owner of the WAL in `times.newerSibling`. */
-  siblingMemberId: bigint | undefined;
+  /** The owners of the WALs in `times.newerSiblings`. */
+  siblingMembers: Array<{ dataDir: string; id: bigint | undefined }>;
   /** The directory in `times.olderSiblings` that has the highest revision of this member. */
   formerData: { dataDir: string; revision: number } | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
@@ -216,8 +225,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     strayEntry:
       data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,
-    siblingMemberId:
-      times.newerSibling === undefined ? undefined : readSummaryIn(times.newerSibling).memberId,
+    siblingMembers: times.newerSiblings.map((dataDir) => ({ dataDir, id: readSummaryIn(dataDir).memberId })),
     formerData: data.isBootstrapped ? findFormerData(times.olderSiblings, data) : undefined,
     copiedFrom,
   };
@@ -235,7 +243,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const [version, runs, own, { peers, registered }, ledMembers] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
-    mayRun ? askOwn(serving, access.client) : {},
+    mayRun ? askOwn(serving, { data, loaded: local.loaded }, access.client) : {},
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
     machine ? findLedMembers(data, access.client) : [],
   ]);
@@ -315,7 +323,11 @@ function askOwnPeerPort({ settings }: Host, access: ProbeAccess): Promise<PeerAn
 }
 
 /** The port of the metrics answers even while the client port waits for a quorum. */
-async function askOwn({ settings }: Host, access: ProbeAccess): Promise<HostFacts['own']> {
+async function askOwn(
+  { settings }: Host,
+  { data, loaded }: Pick<HostFacts, 'data' | 'loaded'>,
+  access: ProbeAccess,
+): Promise<HostFacts['own']> {
   const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
   const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
@@ -323,9 +335,18 @@ async function askOwn({ settings }: Host, access: ProbeAccess): Promise<HostFact
   // The other pairs of the host must not hide that the one client which matters is rejected.
   const ofApiServer = access.pairs.filter(({ role }) => role === 'API server');
   const asClient = ofApiServer.length > 0 ? { ...access, pairs: ofApiServer } : access;
+  const asked = askMetrics(url, access);
+  const askSafely = async (): Promise<MemberHealth | undefined> => {
+    const answer = await asked;
+    if (!('hasLeader' in answer)) return undefined;
+    const [stored] = data.schema?.alarms ?? [];
+    return mayHealthWrite(answer, loaded?.host.settings ?? settings)
+      ? await askHealthByRead(listened, stored && alarmName(stored.alarm).toLowerCase(), access)
+      : await askHealth(url, access);
+  };
   const [metrics, reported, ofListener, ...failures] = await Promise.all([
-    askMetrics(url, access),
-    askHealth(url, access),
+    asked,
+    askSafely(),
     askClientPort(listened, access),
     ...advertised.map((one) => askClientPort(one, asClient)),
   ]);
@@ -336,6 +357,13 @@ async function askOwn({ settings }: Host, access: ProbeAccess): Promise<HostFact
     : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
   return 'hasLeader' in metrics ? { metrics, health, clientFailures } : { failure: metrics, health };
+}
+
+/** With the v2 API, `/health` sends a request through raft, at which a later etcd can panic. etcd 3.4 always does that. */
+function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings): boolean {
+  const version = knownVersion(release);
+  if (!version || !isSupportedVersion(version)) return true;
+  return isKnownTo(version, 'enable-v2') && isSwitchedOn(settings, 'enable-v2');
 }
 
 interface Known extends Pick<HostFacts, 'host' | 'data' | 'ownUrls' | 'storedUrls'> {

@@ -2,19 +2,20 @@
  * Asks members over HTTP. These paths need no user and work without a quorum, unlike most calls of the gRPC API. Each
  * request has its own connection and deadline, and changes nothing.
  */
+import { X509Certificate } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { TLSSocket } from 'node:tls';
 import { onDispose } from '../../bytes/closing.ts';
 import { Channel, GO_TRUST } from '../../client/channel.ts';
 import { callOnce } from '../../client/client.ts';
+import { tryQuorumRead } from '../../client/quorum-read.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
 import { decodeMember, type Member } from '../../format/proto/member-json.ts';
 import { isIssuedForServer, mayGoTrust } from '../../format/tls/trust.ts';
 import { addressOf } from '../../format/urls.ts';
-
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
 
@@ -36,8 +37,8 @@ interface Answer {
   clusterId: string | undefined;
   /** Node's code for the fault of the server's certificate, such as `CERT_HAS_EXPIRED`. */
   distrust: string | undefined;
-  /** The common name in the server's certificate. */
-  commonName: string | undefined;
+  /** The certificate of the server. */
+  certificate: X509Certificate | undefined;
 }
 
 /** `rejected` means that a server is there, and has ended the TLS handshake or the connection. */
@@ -106,17 +107,17 @@ async function askOnce(
       : requestHttp(options, resolve);
     sent.on('error', reject).end(question.body);
   });
+  const raw = response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().raw : undefined;
+  const certificate = raw && new X509Certificate(raw);
   const host = address.kind === 'tcp' ? address.host : '';
   const distrust =
     authorities && response.socket instanceof TLSSocket
       ? distrustOf(response.socket, { host, authorities: authorities.certificates })
       : undefined;
-  const subject =
-    response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().subject : undefined;
   let body = '';
   for await (const chunk of response.setEncoding('utf8')) if ((body += chunk).length > BODY_BYTES_MAX) break;
   const clusterId = response.headers['x-etcd-cluster-id'] as string | undefined;
-  return { body, clusterId, distrust, commonName: subject?.CN?.toString() };
+  return { body, clusterId, distrust, certificate };
 }
 
 function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServer>[1]): string | undefined {
@@ -165,7 +166,7 @@ export interface PeerAnswer {
   /** The failure of the first key pair. Another pair may still have got an answer. */
   failure?: ProbeFailure | undefined;
   distrust?: string | undefined;
-  commonName?: string | undefined;
+  certificate?: X509Certificate | undefined;
   clusterId?: bigint | undefined;
   members?: Member[];
   /** The least time by which its clock is ahead of this one, or behind it if negative. */
@@ -188,7 +189,7 @@ export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAns
       url,
       failure,
       distrust: answer.distrust,
-      commonName: answer.commonName,
+      certificate: answer.certificate,
       clusterId,
       members,
       skewMs,
@@ -212,6 +213,8 @@ function membersIn(body: string): Member[] | undefined {
 /** Facts from the metrics of a member. */
 export interface MemberMetrics {
   id: bigint | undefined;
+  /** Release of the server, such as `3.6.5`. */
+  release?: string | undefined;
   hasLeader: boolean;
   commitIndex: number;
   appliedIndex: number;
@@ -239,6 +242,7 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
   const syncCount = valueOf('disk_wal_fsync_duration_seconds_count');
   return {
     id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
+    release: /^etcd_server_version\{server_version="([^"]+)"/m.exec(answer.body)?.[1],
     hasLeader: valueOf('server_has_leader') === 1,
     hasUsers: valueOf('debugging_auth_revision') > 1,
     commitIndex: valueOf('server_proposals_committed_total'),
@@ -261,6 +265,7 @@ export interface MemberHealth {
   reason: string;
 }
 
+/** Asks `/health`. The caller must rule out the handler of the v2 API, which appends an entry to the WAL of every member. */
 export async function askHealth(url: string, access: ProbeAccess): Promise<MemberHealth | undefined> {
   const body = (await ask(url, { path: '/health' }, access)).answer?.body ?? '';
   const health = /"health":\s*"(\w+)"/.exec(body)?.[1];
@@ -271,6 +276,23 @@ export async function askHealth(url: string, access: ProbeAccess): Promise<Membe
         alarm: /ALARM (\w+)/.exec(body)?.[1]?.toLowerCase(),
         reason: /"reason":"([^"]*)"/.exec(body)?.[1] ?? '',
       };
+}
+
+/** Like {@link askHealth}, through the client port. `storedAlarm` counts if the member does not list its alarms. */
+export function askHealthByRead(
+  url: string,
+  storedAlarm: string | undefined,
+  access: ProbeAccess,
+): Promise<MemberHealth | undefined> {
+  return withGrpc(url, access, async (channel, timeoutMs) => {
+    const [status, failure] = await Promise.all([
+      callOnce(channel, 'Status', {}, timeoutMs).catch(() => undefined),
+      tryQuorumRead(channel, timeoutMs),
+    ]);
+    const alarm = status ? /alarm:(\w+)/.exec(status.errors.join())?.[1]?.toLowerCase() : storedAlarm;
+    const reason = alarm ? `ALARM ${alarm.toUpperCase()}` : failure ? `a read fails: ${failure}` : '';
+    return { isHealthy: reason === '', alarm, reason };
+  });
 }
 
 /** Returns why a client cannot use a client URL, or undefined if it can. */
@@ -309,6 +331,7 @@ async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMet
   const status = await callOnce(channel, 'Status', {}, timeoutMs);
   return {
     id: status.header?.memberId,
+    release: status.version,
     hasLeader: status.leader !== 0n,
     commitIndex: status.raftIndex,
     appliedIndex: status.raftAppliedIndex,

@@ -11,6 +11,8 @@ import { settingList, settingText } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
 const SPARE_SEGMENT = '0.tmp';
+/** The directories in which kubeadm and the packages of etcd put the data directory. */
+const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
 const STAT_BLOCK_BYTES = 512;
 const BITS = { r: 4, w: 2, x: 1 } as const;
 type Permission = keyof typeof BITS;
@@ -183,8 +185,8 @@ export interface FileTimes {
   /** Last edit of the file that defines etcd, and its last edit or move. */
   sourceChangedMs: number;
   sourceMovedMs: number;
-  /** A directory beside, above or below the data directory whose database was written later. */
-  newerSibling: string | undefined;
+  /** The directories near the data directory, or in the usual places, whose databases were written later. */
+  newerSiblings: string[];
   /** The directories in those places whose databases were last written before the WAL was created. */
   olderSiblings: string[];
 }
@@ -201,7 +203,8 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
       : [];
   const dataChangedMs = writtenMs(dataDir);
   const walCreatedMs = timeOf(hostWalDirOf(host), 'birthtimeMs');
-  const siblings = [...childrenOf(parent), parent, ...childrenOf(dataDir)].filter(
+  const usual = USUAL_PARENTS.flatMap((path) => childrenOf(host.root.resolve(path)));
+  const siblings = [...new Set([...childrenOf(parent), parent, ...childrenOf(dataDir), ...usual])].filter(
     (path) => path !== dataDir && writtenMs(path) > 0,
   );
   return {
@@ -209,7 +212,7 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
     dataChangedMs,
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
-    newerSibling: siblings.find((path) => isSkeleton || writtenMs(path) > dataChangedMs),
+    newerSiblings: siblings.filter((path) => isSkeleton || writtenMs(path) > dataChangedMs),
     olderSiblings: siblings.filter((path) => writtenMs(path) < walCreatedMs),
   };
 }

@@ -1,25 +1,70 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
+import { posix } from 'node:path';
 import { isThere } from '../../bytes/disk/directory.ts';
+import { parseYaml } from '../../format/yaml.ts';
 import type { Host } from '../host.ts';
 import type { Root } from '../root.ts';
 import { readLaunch } from '../settings/launch.ts';
 import { readPodProgram } from './static-pod.ts';
+import { readUnitCommand } from './unit.ts';
 
 export const RANCHER_UNITS = { k3s: 'k3s', rke2: 'rke2-server' } as const;
 export type RancherKind = keyof typeof RANCHER_UNITS;
 
-export const rancherServerDirectory = (kind: string): string => `/var/lib/rancher/${kind}/server`;
+/** A setting of k3s or RKE2, and the file on this machine that has it. */
+interface RancherSetting {
+  text: string;
+  source: string;
+}
+
+/** Returns a setting from the flags of the unit, or else from the last configuration file that has it. */
+export function readRancherSetting(
+  root: Root,
+  kind: RancherKind,
+  flags: readonly [name: string, letter: string],
+): RancherSetting | undefined {
+  const [name, letter] = flags;
+  const unit = readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`);
+  const words = unit?.words.flatMap((word) => (word.startsWith('-') ? word.split(/=(.*)/s, 2) : word)) ?? [];
+  const at = words.findLastIndex((word) => word === `--${name}` || word === `-${letter}`);
+  const given = at < 0 ? undefined : words[at + 1];
+  if (given) return { text: given, source: unit!.source };
+  const config = `/etc/rancher/${kind}/config.yaml`;
+  const dropIns = root.list(`${config}.d`).filter((file) => /\.ya?ml$/.test(file));
+  const found = [config, ...dropIns.map((file) => `${config}.d/${file}`)].flatMap((path) => {
+    const text = valueIn(root.read(path), name);
+    return text ? { text, source: root.resolve(path) } : [];
+  });
+  return found.at(-1);
+}
+
+/** Returns undefined for an invalid file, because the error of the parser would quote it. */
+function valueIn(config: string | undefined, name: string): string | undefined {
+  try {
+    const value =
+      config && (parseYaml(config, { logLevel: 'error' }) as Record<string, unknown> | null)?.[name];
+    return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the path on the host of the directory with the data and the certificates. */
+export function rancherServerDirectory(root: Root, kind: RancherKind): string {
+  const dataDir = readRancherSetting(root, kind, ['data-dir', 'd'])?.text ?? `/var/lib/rancher/${kind}`;
+  return posix.resolve('/', dataDir, 'server');
+}
 
 /** Returns the servers that keep their data in etcd. The directory `tls/etcd` also exists with SQLite. */
 export function readRancherServers(root: Root): Host[] {
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
   return kinds
-    .filter((kind) => root.read(`${rancherServerDirectory(kind)}/db/etcd/config`) !== undefined)
+    .filter((kind) => root.read(`${rancherServerDirectory(root, kind)}/db/etcd/config`) !== undefined)
     .map((kind) => hostOf(root, kind));
 }
 
 function hostOf(root: Root, kind: RancherKind): Host {
-  const server = rancherServerDirectory(kind);
+  const server = rancherServerDirectory(root, kind);
   const config = `${server}/db/etcd/config`;
   const pod = readPodProgram(root.read(`${server}/../agent/pod-manifests/etcd.yaml`) ?? '', 'etcd', root);
   const { version, account } = typeof pod === 'string' ? {} : pod;

@@ -43,13 +43,19 @@ export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
   return hosts.filter((host, at) => hosts.findIndex((other) => idOf(other) === idOf(host)) === at);
 }
 
+/** Returns the words of the command of a unit, and the path of its file. Returns undefined if it has no command. */
+export function readUnitCommand(root: Root, name: string): { source: string; words: string[] } | undefined {
+  const paths = filesOf(root, name);
+  const words = wordsOf(directivesOf(root, name, paths).get('ExecStart')?.at(-1) ?? '');
+  return words.length === 0 ? undefined : { source: paths[0]!, words };
+}
+
 /** Returns the program through which `etcd.service` starts etcd, such as docker, if that unit exists. */
 export function launcherOfUnit(root: Root): { source: string; program: string } | undefined {
-  const paths = filesOf(root, MAIN_UNIT);
-  const [program] = wordsOf(directivesOf(root, MAIN_UNIT, paths).get('ExecStart')?.at(-1) ?? '');
-  return program === undefined || isEtcdProgram(program)
+  const unit = readUnitCommand(root, MAIN_UNIT);
+  return !unit || isEtcdProgram(unit.words[0]!)
     ? undefined
-    : { source: paths[0]!, program: basename(program) };
+    : { source: unit.source, program: basename(unit.words[0]!) };
 }
 
 function readUnit(root: Root, name: string): Host | undefined {

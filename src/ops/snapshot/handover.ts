@@ -3,15 +3,19 @@
  * the member, so a directory from another tool does not work there. It needs the token with which the backup was made.
  */
 import { createHash } from 'node:crypto';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
-import { parseYaml } from '../../format/yaml.ts';
-import { RANCHER_UNITS, type RancherKind, rancherServerDirectory } from '../../host/readers/rancher.ts';
+import {
+  RANCHER_UNITS,
+  type RancherKind,
+  rancherServerDirectory,
+  readRancherSetting,
+} from '../../host/readers/rancher.ts';
 import type { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput } from '../../input/input.ts';
@@ -75,8 +79,12 @@ export async function planHandover(
   });
   const source = assertToken(path, hashes, options);
   const unit = RANCHER_UNITS[kind];
-  const directory = pathArgument(root.resolve(`${rancherServerDirectory(kind)}/db`));
-  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false`;
+  const server = rancherServerDirectory(root, kind);
+  const directory = pathArgument(root.resolve(`${server}/db`));
+  // The flags of the unit do not apply to a command in a shell.
+  const isMoved = readRancherSetting(root, kind, ['data-dir', 'd']) !== undefined;
+  const dataFlag = isMoved ? ` --data-dir=${pathArgument(dirname(server))}` : '';
+  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${dataFlag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(
@@ -108,14 +116,12 @@ function assertToken(
       `${path} is not a backup of ${kind}: it has no key ${BOOTSTRAP_PREFIX}…`,
       { hint: 'for a directory to inspect, pass --data-dir' },
     );
-  const [variable, config, file] = [
-    `${kind.toUpperCase()}_TOKEN`,
-    `/etc/rancher/${kind}/config.yaml`,
-    `${rancherServerDirectory(kind)}/token`,
-  ];
+  const variable = `${kind.toUpperCase()}_TOKEN`;
+  const file = `${rancherServerDirectory(root, kind)}/token`;
+  const configured = readRancherSetting(root, kind, ['token', 't']);
   const places = [
     [variable, environment[variable]],
-    [root.resolve(config), tokenIn(root.read(config))],
+    [configured?.source, configured?.text],
     [root.resolve(file), root.read(file)],
   ] as const;
   const [source, token] = places.find(([, text]) => text?.trim()) ?? [];
@@ -134,14 +140,4 @@ function assertToken(
     `the token in ${source} does not fit ${path}, so ${kind} could not decrypt its certificates`,
     { hint },
   );
-}
-
-/** Returns undefined for an invalid file, because the error of the parser would quote it. */
-function tokenIn(config = ''): string | undefined {
-  try {
-    const { token } = (parseYaml(config, { logLevel: 'error' }) ?? {}) as { token?: unknown };
-    return typeof token === 'string' || typeof token === 'number' ? String(token) : undefined;
-  } catch {
-    return undefined;
-  }
 }

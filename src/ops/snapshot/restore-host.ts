@@ -1,7 +1,7 @@
 /** Adapts a restore to the host on which it runs. */
 import { realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { nearestExisting } from '../../bytes/disk/directory.ts';
+import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
 import { ToolError } from '../../errors.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath } from '../../host/host.ts';
@@ -32,11 +32,13 @@ export async function prepareHost(
   const directory = isAllMembers ? target.allMembers : target.dataDir;
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
   const isTarget = (kind: RancherKind): boolean =>
-    directory !== undefined && `${realPathOf(directory)}/`.includes(`/rancher/${kind}/server/db/`);
+    directory !== undefined &&
+    [
+      `/rancher/${kind}/server`,
+      ...hosts.filter((host) => host.kind === kind).map((host) => realPathOf(join(host.source, '../../..'))),
+    ].some((server) => `${realPathOf(directory)}/`.includes(`${server}/db/`));
   const isInstalled = (kind: RancherKind): boolean =>
-    hosts.length === 1
-      ? hosts[0]!.kind === kind
-      : hosts.length === 0 && root.list(`${rancherServerDirectory(kind)}/..`).includes('server');
+    hosts.length === 1 ? hosts[0]!.kind === kind : hosts.length === 0 && hasServerDirectory(root, kind);
   const kind =
     kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
   if (kind !== undefined) {
@@ -49,6 +51,15 @@ export async function prepareHost(
   const [host] = hosts;
   const isUsable = hosts.length === 1 && !isRancher(host!) && host!.settings.values.size > 0;
   return isUsable ? serviceOf(host!) : undefined;
+}
+
+function hasServerDirectory(root: Root, kind: RancherKind): boolean {
+  try {
+    return root.list(`${rancherServerDirectory(root, kind)}/..`).includes('server');
+  } catch (error) {
+    if (error instanceof ToolError) return isDirectory(root.resolve(`/var/lib/rancher/${kind}/server`));
+    throw error;
+  }
 }
 
 /** A restore must also work for a user who may not read the settings. */

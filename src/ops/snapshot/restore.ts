@@ -58,7 +58,13 @@ import {
 import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
 import type { HostService } from './restore/next-steps.ts';
-import { isBehind, type OldMembers, readDirectoryCluster, readOldMembers } from './restore/old-members.ts';
+import {
+  isBehind,
+  type OldMembers,
+  readDirectoryCluster,
+  oldDirectoriesOf,
+  readOldMembers,
+} from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
 import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
 import {
@@ -220,7 +226,7 @@ async function restoreBackup(
     const facts = readFacts(database, { isQuick: options.layout === 'quick' });
     if (options.layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
     if (!backup.isAudited && !options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
-    const oldMembers = (await readOldMembers(options.oldDataDirs ?? [], context)).filter(
+    const oldMembers = (await readOldMembers(oldDirectoriesOf(options), context)).filter(
       (old) => !isBehind(old, facts.state),
     );
     const listed = backup.members ? { members: backup.members, confState: undefined } : facts.state;
@@ -266,7 +272,8 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
   const { database, cluster, facts, original } = start;
-  const { layout = 'packed', targetVersion = facts.version, oldDataDirs } = options;
+  const { layout = 'packed', targetVersion = facts.version } = options;
+  const oldDirectories = oldDirectoriesOf(options);
   const requested = requestedBump(options);
   const isKubernetes =
     requested === undefined &&
@@ -277,7 +284,7 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   const origin = originOf(facts.state, revision);
   const editedCount = isEdited(origin) ? origin!.changes.length : 0;
   const rows = new BoltView(database.source);
-  const bump = await planBump(amount, { revision, rows, editedCount, original, oldDataDirs }, context);
+  const bump = await planBump(amount, { revision, rows, editedCount, original, oldDirectories }, context);
   const edits = planEdits(cluster, facts, {
     target: targetVersion,
     bump,

@@ -76,9 +76,14 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
       ? [`etcdkit verify ${pathArgument(dataDirOf(host))} shows ${plural(verify.damageCount, 'finding')}`]
       : [];
   return {
-    summary: `the ${part} is damaged${part === 'database' ? ' or missing' : ''}`,
+    summary: `the ${part} is damaged or missing`,
     proof: [...found.slice(0, FINDINGS_SHOWN).map(({ message }) => message), ...more],
-    steps: repairSteps(facts),
+    steps: [
+      ...(part === 'WAL' && facts.data.wal === 'absent'
+        ? [step(`If ${hostWalDirOf(host)} is on a disk that is not mounted, mount it instead.`)]
+        : []),
+      ...repairSteps(facts),
+    ],
     avoid:
       part === 'WAL'
         ? 'Do not delete wal/: etcd could then found a second cluster.'

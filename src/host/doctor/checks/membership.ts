@@ -4,6 +4,7 @@ import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
 import { addressOf } from '../../../format/urls.ts';
 import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
 import { initialMembersOf, settingList, settingText } from '../../settings/launch.ts';
@@ -46,6 +47,12 @@ const FIRST_START_MS_MAX = 10 * 60_000;
 
 const namesOf = ({ peers }: ClusterView): string =>
   peers.map(({ member }) => nameOfMember(member!)).join(' and ');
+
+function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
+  // A member gets its name at its first start.
+  const names = others.map(({ member }) => member.name || member.peerUrls[0]);
+  return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${names.join(' and ')}.`;
+}
 
 /** Returns the reason why the peers could not be compared with, or undefined if there are none. */
 function withoutPeers(facts: HostFacts): CheckResult {
@@ -193,8 +200,8 @@ export const checkWipedData: HostCheck = (facts) => {
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
   if (!cluster) return withoutPeers(facts);
-  const { newerSibling } = facts.times;
-  if (newerSibling !== undefined && facts.siblingMemberId === cluster.own!.id)
+  const newerSibling = facts.siblingMembers.find(({ id }) => id === cluster.own!.id)?.dataDir;
+  if (newerSibling !== undefined)
     return {
       summary: 'the settings name another directory than the one with the data of this member',
       proof: [
@@ -211,13 +218,15 @@ export const checkWipedData: HostCheck = (facts) => {
       avoid: 'Do not delete that directory.',
     };
   return {
-    summary: 'this member has lost its data',
+    summary: 'the data of this member is missing',
     proof: [
       `${hostWalDirOf(host)} has no ${data.wal === 'absent' ? 'WAL' : 'entry from a leader'}`,
       `${namesOf(cluster)} ${cluster.peers.length > 1 ? 'know' : 'knows'} ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
     ],
     steps: [
-      step(`If the data is only on a disk that is not mounted at ${dataDirOf(host)}, mount it instead.`),
+      step(
+        `If the data lies elsewhere than in ${dataDirOf(host)}, or on a disk that is not mounted, correct that instead.`,
+      ),
       ...replaceSteps(facts, cluster),
     ],
     avoid:
@@ -397,10 +406,28 @@ export const checkPeerUrl: HostCheck = (facts) => {
   };
 };
 
+export const checkUntrustedPeers: HostCheck = (facts) => {
+  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
+  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
+  const untrusted = absent.filter(({ isUntrusted }) => isUntrusted);
+  const lackingCount = quorumOf(voters) - (voters.length - absent.length);
+  if (lackingCount <= 0 || untrusted.length < lackingCount || facts.own.health?.isHealthy) return undefined;
+  if (voters.length === 0) return undefined;
+  return {
+    summary: 'this member has no quorum, because it rejects the certificates of other members',
+    proof: untrusted.map(({ text }) => text),
+    steps: [step(`Those members run, so correct their certificates. ${askOnHosts(untrusted)}`)],
+    avoid: 'Do not restore a backup or replace a member: the data is not the cause.',
+    isWarning: !facts.isRunning,
+  };
+};
+
 export const checkIsolation: HostCheck = (facts) => {
   const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
   const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
-  const led = absent.filter(({ member }) => facts.ledMembers.some(({ id }) => id === member.id));
+  const led = absent.filter(
+    ({ member, isUntrusted }) => !isUntrusted && facts.ledMembers.some(({ id }) => id === member.id),
+  );
   if (led.length === 0 || voters.length - absent.length >= quorumOf(voters) || facts.own.health?.isHealthy)
     return undefined;
   if (facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
@@ -425,10 +452,12 @@ export const checkQuorum: HostCheck = (facts) => {
   // Another survivor can have writes that this member lacks.
   const cluster = ownClusterOf(facts);
   const survivors = cluster ? namesOf(cluster) : '';
-  const untrusted = absent.filter(({ member }) =>
-    facts.peers.some(({ url, distrust }) => distrust !== undefined && member.peerUrls.includes(url)),
+  const untrustedCount = absent.filter(({ isUntrusted }) => isUntrusted).length;
+  if (voters.length - absent.length + untrustedCount >= quorumOf(voters)) return undefined;
+  const remaining = knownMembersOf(facts).filter(
+    (one) =>
+      (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
   );
-  const mayBeLost = voters.length - absent.length + untrusted.length < quorumOf(voters);
   const rebuild = [
     step(
       `Go on only if those members are lost for good, and cannot start again.${survivors && ` Stop etcd on ${survivors} too.`}`,
@@ -438,20 +467,15 @@ export const checkQuorum: HostCheck = (facts) => {
       `Write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
       `${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} --keep-tail -o rescued.db`,
     ),
-    restoreStep(
-      facts,
-      voters.filter((one) => absent.every(({ member }) => member.id !== one.id)),
-    ),
+    restoreStep(facts, remaining),
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ];
   return {
     summary: `the cluster has no quorum: ${absent.length} of ${plural(voters.length, 'voter')} do not take part`,
     proof: absent.map(({ text }) => text),
     steps: [
-      step(
-        `Run etcdkit doctor on the ${absent.length > 1 ? 'hosts' : 'host'} of ${absent.map(({ member }) => nameOfMember(member)).join(' and ')}. If etcd is healthy there, check the network and the firewall.`,
-      ),
-      ...(mayBeLost ? rebuild : [step('Those members run, so correct their certificates there.')]),
+      step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),
+      ...rebuild,
     ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.
@@ -484,7 +508,7 @@ export const checkPeers: HostCheck = (facts) => {
   return {
     summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${idle.length > 0 ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
-    steps: [step(`Run etcdkit doctor on the ${certain.length > 1 ? 'hosts' : 'host'} of ${names}.`)],
+    steps: [step(askOnHosts(certain))],
     avoid: 'Do not stop another member meanwhile.',
   };
 };

@@ -83,7 +83,8 @@ export const checkDoubledManifest: HostCheck = (facts) => {
 /** Returns the evidence that a manifest outside of the kubelet's directory is not the one that ran last. */
 function evidenceOfOldCopy({ host, times, runs }: HostFacts): string | undefined {
   const { sourceMovedMs, dataChangedMs } = times;
-  if (times.newerSibling !== undefined) return `${times.newerSibling} has newer data than its directory`;
+  const [newer] = times.newerSiblings;
+  if (newer !== undefined) return `${newer} has newer data than its directory`;
   if (dataChangedMs > sourceMovedMs + STOP_MS_MAX || runs.some(({ startedMs }) => startedMs > sourceMovedMs))
     return 'etcd has run since it was put there';
   return host.manifestFault?.kind === 'moved' && host.manifestFault.isCertain

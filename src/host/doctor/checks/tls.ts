@@ -177,6 +177,10 @@ export const checkTlsFiles: HostCheck = (facts) => {
   if (broken.length + authorities.length === 0)
     return hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`);
   const paths = [...new Set(authorities.map(({ path }) => path))];
+  // etcd reads a CA file only at its start, and a key pair at each connection.
+  const isUnloaded = paths.every((path) => facts.loaded?.changedCaFiles.includes(path) ?? true);
+  const servesAll = facts.own.health?.isHealthy === true && facts.own.clientFailures?.length === 0;
+  const isUnaffected = facts.isRunning && (isUnloaded || servesAll);
   return {
     summary: 'a certificate or a key is missing or unusable',
     proof: [
@@ -191,8 +195,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
         ? [putBackStep(facts, paths.join(' and ')), ...restartSteps(facts)]
         : issueSteps(facts, broken, 'create'),
     avoid: NO_NEW_CA,
-    // etcd reads a CA file only at its start, and a key pair at each connection.
-    isWarning: broken.every(({ role }) => role === 'operator') && (paths.length === 0 || facts.isRunning),
+    isWarning: broken.every(({ role }) => role === 'operator') && (paths.length === 0 || isUnaffected),
   };
 };
 
@@ -420,21 +423,31 @@ const isShutOut = (facts: HostFacts): boolean =>
   !(facts.own.metrics?.hasLeader ?? (facts.wasStalled || facts.own.failure?.kind !== 'silent')) &&
   (ownClusterOf(facts)?.peers.some(({ metrics }) => metrics?.hasLeader) ?? false);
 
+const commonNameOf = ({ subject = '' }: X509Certificate): string => /^CN=(.*)$/m.exec(subject)?.[1] ?? '';
+
+/** The settings that limit the peers, each with its test and with the part of a certificate that it tests. */
+const NAME_RULES = [
+  ['peer-cert-allowed-cn', (one: X509Certificate, name: string) => commonNameOf(one) === name, commonNameOf],
+  ['peer-cert-allowed-hostname', isForHost, (one: X509Certificate) => one.subjectAltName ?? 'no name'],
+] as const;
+
 export const checkAllowedNames: HostCheck = (facts) => {
-  const allowed = settingList((facts.loaded ?? facts).host.settings, 'peer-cert-allowed-cn');
+  const { settings } = (facts.loaded ?? facts).host;
   const peers = ownClusterOf(facts)?.peers ?? [];
-  const isRejected = ({ commonName }: Peer): boolean =>
-    commonName !== undefined && !allowed.includes(commonName);
-  if (allowed.length === 0 || !isShutOut(facts) || !peers.every(isRejected)) return undefined;
+  const rule = NAME_RULES.find(([flag]) => settingText(settings, flag) !== '');
+  if (!rule || !isShutOut(facts)) return undefined;
+  const [flag, matches, namesIn] = rule;
+  const allowed = settingList(settings, flag);
+  const isRejected = ({ certificate }: Peer): boolean =>
+    certificate !== undefined && !allowed.some((name) => matches(certificate, name));
+  if (!peers.every(isRejected)) return undefined;
   return {
     summary: 'this member rejects the certificates of its peers',
     proof: [
-      `peer-cert-allowed-cn is ${allowed.join(',')}`,
-      ...peers.map(({ url, commonName }) => `the certificate of ${url} has the common name ${commonName}`),
+      `${flag} is ${allowed.join(',')}`,
+      ...peers.map(({ url, certificate }) => `the certificate of ${url} is for ${namesIn(certificate!)}`),
     ],
-    steps: [
-      step(`Add those names to peer-cert-allowed-cn in ${settingsPlace(facts.host)}, and restart etcd.`),
-    ],
+    steps: [step(`Add those names to ${flag} in ${settingsPlace(facts.host)}, and restart etcd.`)],
     avoid: 'Do not replace this member: its data is not the cause.',
   };
 };

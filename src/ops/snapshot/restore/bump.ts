@@ -24,6 +24,7 @@ import {
 } from '../../../store/mvcc/newest-revision.ts';
 import { REVISION_SIZE } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
+import type { OldPaths } from './old-members.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;
@@ -59,13 +60,13 @@ interface BumpInputs {
   editedCount?: number;
   /** The input from which the backup was recovered, if it can hold later revisions. */
   original?: OpenedInput | undefined;
-  oldDataDirs?: readonly string[] | undefined;
+  oldDirectories?: readonly OldPaths[];
 }
 
 /** Computes the bump. Throws if an old directory is missing, is not etcd's, or is in use. */
 export async function planBump(
   bump: number | 'auto',
-  { revision, rows, editedCount = 0, original, oldDataDirs = [] }: BumpInputs,
+  { revision, rows, editedCount = 0, original, oldDirectories = [] }: BumpInputs,
   context: Context,
 ): Promise<Bump | undefined> {
   if (bump === 0) return undefined;
@@ -73,7 +74,7 @@ export async function planBump(
   if (bump === 'auto') {
     if (original) old.push(await readOldRevision(original));
     const given: OldDirectory[] = [];
-    for (const path of oldDataDirs) given.push(await readOldDirectory(path, rows, context));
+    for (const paths of oldDirectories) given.push(await readOldDirectory(paths, rows, context));
     const hasSuccessor = given.some((one) => !one.isUnrelated && one.old.revision >= revision - editedCount);
     old.push(...given.map((one) => markOutdated(one.old, hasSuccessor && !one.isUnrelated)));
   }
@@ -112,8 +113,12 @@ interface OldDirectory {
   isUnrelated: boolean;
 }
 
-async function readOldDirectory(path: string, backup: BackendView, context: Context): Promise<OldDirectory> {
-  using input = await openDamagedInput(path, {}, context);
+async function readOldDirectory(
+  { path, walDir }: OldPaths,
+  backup: BackendView,
+  context: Context,
+): Promise<OldDirectory> {
+  using input = await openDamagedInput(path, { walDir }, context);
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
   if (input.isLocked())
     throw new RefusedError('lock.held', `cannot read the last revision of ${path}: etcd is running on it`, {

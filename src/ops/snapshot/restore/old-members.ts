@@ -2,6 +2,8 @@
  * The members of the cluster that a restore replaces. A member that the restore leaves out goes on serving the old
  * data, so the members of a backup count only while no data directory contradicts them.
  */
+import { resolve } from 'node:path';
+import { isDirectory } from '../../../bytes/disk/directory.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import type { V2Store } from '../../../format/snap/v2store.ts';
@@ -12,6 +14,7 @@ import { readFinalCluster, readWal } from '../../../member/reader.ts';
 import { readDatabaseSchema } from '../../../member/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
+import type { HostService } from './next-steps.ts';
 
 export interface OldMembers {
   path: string;
@@ -22,11 +25,31 @@ export interface OldMembers {
   lastIndex: number;
 }
 
+export interface OldPaths {
+  path: string;
+  walDir: string | undefined;
+}
+
+/** Returns the old data directories. That of this host's etcd gets its separate WAL directory, if it exists. */
+export function oldDirectoriesOf({
+  oldDataDirs = [],
+  service,
+}: {
+  oldDataDirs?: readonly string[] | undefined;
+  service?: HostService | undefined;
+}): OldPaths[] {
+  const walDir = service?.walDir !== undefined && isDirectory(service.walDir) ? service.walDir : undefined;
+  return oldDataDirs.map((path) => ({
+    path,
+    walDir: resolve(path) === service?.dataDir ? walDir : undefined,
+  }));
+}
+
 /** Returns the members that each data directory lists. Skips backups, and directories whose members are unreadable. */
-export async function readOldMembers(paths: readonly string[], context: Context): Promise<OldMembers[]> {
+export async function readOldMembers(paths: readonly OldPaths[], context: Context): Promise<OldMembers[]> {
   const found: OldMembers[] = [];
-  for (const path of paths) {
-    using input = await openDamagedInput(path, {}, context);
+  for (const { path, walDir } of paths) {
+    using input = await openDamagedInput(path, { walDir }, context);
     if (input.kind === 'backup') continue;
     const schema = schemaOrEmpty(input.files.database);
     const wal =

@@ -8,6 +8,7 @@ import { plainContext } from '../../../../src/input/context.ts';
 import { hashKV } from '../../../../src/ops/inspect/hashkv.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../../src/ops/snapshot/restore/bump.ts';
+import { oldDirectoriesOf } from '../../../../src/ops/snapshot/restore/old-members.ts';
 import { BoltView } from '../../../../src/store/backend/bolt-view.ts';
 import { memberOf } from '../../../check/directories.ts';
 import { readDatabaseRows } from '../../../support/database-rows.ts';
@@ -27,7 +28,11 @@ function oldDataDir(): string {
 const rowsOf = (dir: string): BoltView => new BoltView(new MemorySource(readFileSync(databasePath(dir))));
 
 function auto(revision: number, dir = oldDataDir(), rows = rowsOf(oldDataDir())): Promise<Bump | undefined> {
-  return planBump('auto', { revision, rows, oldDataDirs: [dir] }, plainContext());
+  return planBump(
+    'auto',
+    { revision, rows, oldDirectories: oldDirectoriesOf({ oldDataDirs: [dir] }) },
+    plainContext(),
+  );
 }
 
 describe('a bump by number', () => {
