@@ -83,7 +83,10 @@ async function* checkOlderDeltas(
       if (SIGNS_OF_REMOVAL.includes(error.code)) continue;
       if (!(error instanceof CorruptError)) return yield [delta, error];
       const hint = `this delta is older than the newest full backup, so see the verdict of ${path}`;
-      yield [delta, new CorruptError(error.code, error.message, { ...error, hint, cause: error })];
+      yield [
+        delta,
+        new CorruptError(error.code, error.message, { where: { file: delta.path }, hint, cause: error }),
+      ];
     }
   }
 }

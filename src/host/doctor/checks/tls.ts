@@ -423,7 +423,7 @@ const isShutOut = (facts: HostFacts): boolean =>
   !(facts.own.metrics?.hasLeader ?? (facts.wasStalled || facts.own.failure?.kind !== 'silent')) &&
   (ownClusterOf(facts)?.peers.some(({ metrics }) => metrics?.hasLeader) ?? false);
 
-const commonNameOf = ({ subject = '' }: X509Certificate): string => /^CN=(.*)$/m.exec(subject)?.[1] ?? '';
+const commonNameOf = ({ subject }: X509Certificate): string => /^CN=(.*)$/m.exec(subject)?.[1] ?? '';
 
 /** The settings that limit the peers, each with its test and with the part of a certificate that it tests. */
 const NAME_RULES = [
