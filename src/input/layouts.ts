@@ -25,9 +25,12 @@ export interface BackupLayout {
 }
 
 const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
-/** A date, with or without a time of day. It is a lookahead, so that the digits of a host name hide no later date. */
+/**
+ * A date, with or without a time of day. An IPv4 address is not a time. The pattern is a lookahead, so that the digits of
+ * a host name hide no later date.
+ */
 const DATE_AND_TIME =
-  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?([0-2]\d)(?:[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?|(?<=[01]\d|2[0-3])(?=h?\.[a-z])))?)(?!\d))/g;
+  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?(?!\d+(?:\.\d{1,3}){3}(?!\d))([0-2]\d)(?:[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?|(?<=[01]\d|2[0-3])(?=h?\.[a-z])))?)(?!\d))/g;
 /** A time before etcd's release in 2014 is another number, such as a bumped revision. */
 const SECONDS_IN_NAME = /[-_](1[4-9]\d{8})(?:\d{3})?(?:\.[^/]*)?$/;
 const DAY_MS = 86_400_000;
@@ -108,6 +111,10 @@ export const isGardenerFolder = (name: string): boolean => /^(?:v[12]|Backup-\d+
 export function isNamedAsBackup(path: string): boolean {
   return LAYOUTS.some(({ backup }) => backup?.test(resolve(path)));
 }
+
+/** Returns whether `path` is the backup in the zip of RKE1, which has the name of that zip. */
+export const isBackupOfZip = (zip: string, path: string): boolean =>
+  zip.endsWith('.zip') && path.endsWith(`/backup/${basename(zip, '.zip')}`);
 
 /**
  * Returns the time in the name of a backup or of its folder, in milliseconds since 1970, or NaN. The default zone is UTC.

@@ -144,7 +144,9 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   }
   const { origin, verdict } = restored;
   const recoveryNote =
-    verdict && !parts ? `rebuilt by a recovery (${verdict}), so the input itself may be damaged` : undefined;
+    verdict && !parts && !options.until
+      ? `rebuilt by a recovery (${verdict}), so the input itself may be damaged`
+      : undefined;
   const digestNote = DIGEST_NOTES[restored.digest];
   return {
     ...served,

@@ -354,3 +354,15 @@ test('requires the SHA-256 of a backup of k3s with any name', async (t) => {
   const folder = writeFiles(scratch(t), { 'mine-node1-1772442000': BACKUP.subarray(0, -TRAILER_SIZE) });
   assert.equal((await verifyAll([folder])).outcome, 'damage');
 });
+
+test('takes no IP address for a time of day', () => {
+  const modifiedMs = Date.parse('2026-03-02T13:00Z');
+  for (const name of ['etcd-2026-03-02-10.20.0.9.db', '20260302_10.20.30.9'])
+    assert.equal(timeInName(name, modifiedMs), modifiedMs);
+  assert.equal(timeInName('etcd-2026-03-02-10.20.30.db'), Date.parse('2026-03-02T10:20:30Z'));
+});
+
+test('dates a new copy of a backup of k3s by its name', async (t) => {
+  const folder = writeFiles(scratch(t), { 'etcd-snapshot-node1-1772442000': BACKUP });
+  assert.equal((await verifyAll([folder])).newest!.modifiedMs, 1_772_442_000_000);
+});

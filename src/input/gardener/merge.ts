@@ -281,7 +281,7 @@ class Merge {
     const delta = this.#files.deltas.findLast(
       (one) => one.timeMs < full.timeMs && one.firstRevision <= revision + 1 && revision < one.revision,
     );
-    if (!delta) return;
+    if (!delta || this.#files.fulls[0] === full) return;
     const reason = `${delta.path} has revision ${revision + 1}, but is older than ${full.name}, so it is not used`;
     this.#context.notice?.(
       `${reason}; if there was no restore between them, move ${full.name} out of the folder`,
@@ -344,6 +344,12 @@ class Merge {
       if (finding.code === 'delta.conflict') this.#conflict ??= finding.message;
       if (finding.code === 'delta.gap' && (problem !== firstGap || delta.revision <= history.revision))
         continue;
+      // Such revisions are not missing. `#lostEnd` reports that the result lacks them.
+      const isInLaterFull = this.#files.fulls.some(
+        ({ timeMs, revision }) =>
+          full.timeMs < timeMs && timeMs <= delta.timeMs && revision > history.revision,
+      );
+      if (finding.code === 'delta.gap' && until !== undefined && isInLaterFull) continue;
       const isHarmless = finding.code !== 'delta.conflict' && (isDone || delta.revision <= history.revision);
       this.findings.push(isHarmless && !checksAllDeltas ? { ...finding, severity: 'note' } : finding);
     }
@@ -416,12 +422,24 @@ class Merge {
   #lostEnd(full: GardenerFile, revision: number, furthest: GardenerFile | undefined): string[] {
     const conflicts = this.#conflict === undefined ? [] : [this.#conflict];
     if (!furthest || this.#limit.revision <= revision) return conflicts;
+    const isUndated = furthest.isFull && furthest.timeMs > this.#limit.timeMs;
     const reason =
       furthest.timeMs < full.timeMs
         ? 'it is older than the full backup, so the cluster may have been restored or wiped'
-        : 'no usable delta has the revisions between';
+        : isUndated
+          ? 'no delta dates the revisions between'
+          : 'no usable delta has the revisions between';
+    const advice = isUndated && {
+      hint: `pass --until with a revision from ${revision} to ${furthest.revision}`,
+    };
     const message = `the result ends at revision ${revision}, but ${furthest.path} has ${furthest.revision}: ${reason}`;
-    this.findings.push({ code: 'delta.gap', severity: 'lossy', message, where: { file: this.#job.folder } });
+    this.findings.push({
+      code: 'delta.gap',
+      severity: 'lossy',
+      message,
+      where: { file: this.#job.folder },
+      ...advice,
+    });
     return [message, ...conflicts];
   }
 

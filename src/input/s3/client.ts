@@ -62,6 +62,10 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
   const variable = (...names: string[]): string | undefined =>
     names.map((one) => process.env[`AWS_${one}`]).find(Boolean);
   const region = variable('REGION', 'DEFAULT_REGION') ?? profile['region'] ?? DEFAULT_REGION;
+  if (!/^[\w-]+$/.test(region))
+    throw new ToolError('s3.failed', 'the region of S3 is not valid', {
+      hint: 'set AWS_REGION to a name such as eu-west-1',
+    });
   const endpoint =
     variable('ENDPOINT_URL_S3', 'ENDPOINT_URL') ?? services?.['s3.endpoint_url'] ?? profile['endpoint_url'];
   if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
@@ -204,7 +208,12 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
   [/^NoSuchBucket$/, 'io.not-found', 'no such bucket', 'check the name and AWS_ENDPOINT_URL'],
   [/^PreconditionFailed$/, 's3.changed', 'it was replaced during the download', 'try again'],
   [/ExpiredToken|TokenRefreshRequired/, 'io.permission', 'the credentials have expired', 'renew them'],
-  [/^(?:Credentials|Token)ProviderError$/, 'io.permission', 'no credentials were found', CREDENTIALS_HINT],
+  [
+    /^(?:Credentials|Token)ProviderError$/,
+    'io.permission',
+    'no source has returned credentials',
+    `${CREDENTIALS_HINT}; with a profile or a role, check its source`,
+  ],
   [/^Invalid\w*(?:KeyId|Token)|^Signature/, 'io.permission', 'the credentials are wrong', CREDENTIALS_HINT],
   [
     /^AuthorizationHeaderMalformed$|Redirect$/,

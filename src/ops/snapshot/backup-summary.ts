@@ -11,7 +11,13 @@ import {
   type ListedBackup,
   type SkippedFile,
 } from '../../input/backup-list.ts';
-import { nameWithoutTime, parseGardenerName, timeInName, zoneErrorOf } from '../../input/layouts.ts';
+import {
+  isNamedAsBackup,
+  nameWithoutTime,
+  parseGardenerName,
+  timeInName,
+  zoneErrorOf,
+} from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
 
@@ -75,10 +81,8 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
   const { modifiedMs, sizeBytes } = stat
     ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
     : (listed ?? {});
-  // A copy or an upload gives a file a new time. The name from `backup` has the exact one.
-  // So has that of an older full backup of gardener, which must not pass for the newest.
-  const parse = listed?.isSuperseded ? parseGardenerName : parseBackupName;
-  const takenMs = parse(basename(path))?.timeMs ?? Infinity;
+  const datedPath = lastPartOf(listed?.parts ?? []) ?? path;
+  const takenMs = exactTimeOf(datedPath) ?? Infinity;
   const state = stateOf(report, sizeBytes !== undefined);
   const finding = findings.find(countsAsDamage);
   const problem = finding
@@ -94,13 +98,22 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     kind,
     verdict,
     modifiedMs: modifiedMs && Math.min(modifiedMs, takenMs),
-    datedPath: lastPartOf(listed?.parts ?? []) ?? path,
+    datedPath,
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
     alarms: [...new Set(report.alarms?.map(({ alarm }) => alarmName(alarm)))],
     problem: state === 'good' ? undefined : problem,
   };
+}
+
+/** Returns the time in a name that a known writer has given with its zone. A copy or an upload gives the file a new time. */
+function exactTimeOf(path: string): number | undefined {
+  const parsed = parseBackupName(basename(path)) ?? parseGardenerName(basename(path));
+  return (
+    parsed?.timeMs ??
+    (isNamedAsBackup(path) && zoneErrorOf(path) === 0 ? timeInName(path) || undefined : undefined)
+  );
 }
 
 const lastPartOf = (parts: ReadonlyArray<{ name: string }>): string | undefined =>

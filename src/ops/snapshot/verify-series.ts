@@ -59,7 +59,7 @@ export async function verifySeries(
       else add(report, backup);
       if (options.newest === undefined)
         for await (const [delta, error] of checkOlderDeltas(backup, context))
-          add(unreadableReport(delta.path, error), { ...delta, isSuperseded: true });
+          add(unreadableReport(delta.path, error), delta);
     }
     if (checked.length === countBefore) add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }

@@ -10,7 +10,7 @@ import { type Finding, ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Context } from '../../input/context.ts';
 import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
-import { isNamedAsBackup } from '../../input/layouts.ts';
+import { isBackupOfZip, isNamedAsBackup } from '../../input/layouts.ts';
 import { assertNotV2Backup } from '../../member/v2-backup.ts';
 import { checkFullBackup } from '../full-backup-check.ts';
 import {
@@ -105,7 +105,7 @@ async function check(
     isQuick,
     walDir,
     databaseCopy,
-    needsDigest: input.isFile && [name, path].some(isNamedAsBackup),
+    needsDigest: input.isFile && ([name, path].some(isNamedAsBackup) || isBackupOfZip(name, path)),
     damage: hasPages ? input.ownDamage : input.damage,
     level,
     signal,

@@ -111,8 +111,9 @@ export class Witnesses implements Disposable {
 
   async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
     const { name, damage } = input;
-    const outerDamage = damage.find(countsAsDamage)?.message;
-    if (outerDamage !== undefined) this.unreadable.push(`${name} is damaged: ${outerDamage}`);
+    const { code, message: outerDamage } = damage.find(countsAsDamage) ?? {};
+    const state = code === 'delta.gap' ? 'lacks deltas' : 'is damaged';
+    if (outerDamage !== undefined) this.unreadable.push(`${name} ${state}: ${outerDamage}`);
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
     const member: MemberWitness | undefined =
       snapDir === undefined ? undefined : { name, input, snapDir, walDir };

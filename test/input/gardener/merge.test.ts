@@ -504,6 +504,12 @@ test('reports a damaged delta from before the newest full backup on its own', as
   assert.equal((await verifyAll([folder], { newest: 1 })).outcome, 'good');
 });
 
+test('names the revisions to choose from, for a time between the last delta and the next full backup', async (t) => {
+  const folder = folderOf(t, full(3), delta(4, 5), full(8), delta(9, 10));
+  const target = { dataDir: join(scratch(t), 'data') };
+  await assert.rejects(restoreSnapshot(folder, { target, until: at(6) }, context), { hint: /from 5 to 8/ });
+});
+
 test('verifies the older full backups in an archive', async (t) => {
   const archive = tarOf({ ...cut(full(3)), ...full(5), ...delta(6, 7) });
   assert.equal((await verifyAll([join(folderOf(t, { 'a.tar': archive }), 'a.tar')])).outcome, 'damage');
