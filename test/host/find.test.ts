@@ -125,6 +125,24 @@ test('rejects a manifest that mounts an unknown volume', (t) => {
   assert.deepEqual(manifestFault, { kind: 'invalid', reason });
 });
 
+test('does not guess the settings behind a shell or a script', (t) => {
+  const hostWith = (line: string): unknown =>
+    hostIn(t, {
+      [UNIT]: `[Service]\nExecStart=${line}\n`,
+      'opt/etcd': '#!/bin/sh\nexec /bin/etcd --data-dir /d "$@"\n',
+    }).settings.errors;
+  for (const script of ['GOMAXPROCS=$(nproc) etcd --name a', 'exec etcd >> /var/log/etcd.log 2>&1'])
+    assert.deepEqual(hostWith(`/bin/sh -c "${script}"`), []);
+  for (const script of [
+    'etcd --name $(hostname)',
+    'cd /d && exec etcd',
+    'ETCD_NAME=a etcd',
+    'etcd | tee log',
+  ])
+    assert.throws(() => hostWith(`/bin/sh -c "${script}"`), { code: 'host.unresolved' });
+  assert.throws(() => hostWith('/opt/etcd'), { code: 'host.unresolved' });
+});
+
 test('lists several installations, and selects one', (t) => {
   const root = hostTree(t, { [MANIFEST]: POD, ...ENABLED });
   assert.throws(() => findHost({ root }), { code: 'host.several', hint: /etcd\.yaml[^]*etcd\.service/ });

@@ -195,6 +195,29 @@ test('names the certificates of peers that answer, and not the network', async (
   );
 });
 
+test('recovers a lost quorum only together with the data of the other survivor', async (t) => {
+  const lost = ['d', 'e', 'f'].map((name, at) => ({
+    ...MEMBERS[0]!,
+    id: BigInt(at + 4),
+    name,
+    peerUrls: [`http://${name}:2380`],
+  }));
+  const { causes } = await diagnoseCluster(t, (peer) => peer, {
+    hasLeader: false,
+    own: { peer: { url: '', clusterId: 7n, members: [...MEMBERS, ...lost] } },
+  });
+  assert.match(JSON.stringify(causes[0]!.steps), /etcdkit recover \S+ copy-of-b copy-of-c --keep-tail/);
+});
+
+test('names a revocation list in PEM only for a version that needs DER', async (t) => {
+  const revocationLists = [{ path: '/a.crl', format: 'PEM' } as const];
+  const causesOf = async (release: string): Promise<string[]> =>
+    diagnose(await factsOf(t, { revocationLists, own: { metrics: { ...METRICS, release } } })).causes.map(
+      ({ id }) => id,
+    );
+  assert.deepEqual([await causesOf('3.6.5'), await causesOf('3.5.9')], [['tls-file'], []]);
+});
+
 test('warns of a peer without a leader, and does not judge one without a client port', async (t) => {
   const leaderless = await diagnoseCluster(
     t,
@@ -253,7 +276,7 @@ test('does not blame signals for the end of a member without a WAL', async (t) =
 
 test('names a changed CA file only if the member lacks the leader of the others', async (t) => {
   const { host, pairs } = await factsOf(t, {});
-  const loaded = { host, pairs, missingFiles: [], changedCaFiles: ['/ca.crt'] };
+  const loaded = { host, pairs, missingFiles: [], revocationLists: [], changedCaFiles: ['/ca.crt'] };
   const causesWith = async (hasLeader: boolean): Promise<string[]> =>
     (await diagnoseCluster(t, (peer) => peer, { hasLeader, loaded })).causes.map(({ id }) => id);
   assert.deepEqual([await causesWith(false), await causesWith(true)], [['ca-not-loaded'], []]);

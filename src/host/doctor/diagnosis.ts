@@ -189,6 +189,7 @@ function runChecks(facts: HostFacts): Diagnosis {
         id,
         ...fault,
         summary,
+        proof: [...new Set(fault.proof)],
         steps: stepsFor(facts.host, [
           ...(WAL_LOSSES.includes(id) ? strandedWalSteps(facts) : []),
           ...fault.steps,

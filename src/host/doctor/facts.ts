@@ -57,6 +57,8 @@ import {
   findUncreatable,
   readDiskSpace,
   readFileTimes,
+  readRevocationLists,
+  type RevocationList,
 } from './storage.ts';
 
 /** Limit on the guessed URLs that are asked. */
@@ -88,8 +90,11 @@ export interface HostFacts {
   hasCaKey: boolean;
   denials: Denial[];
   missingFiles: string[];
+  revocationLists: RevocationList[];
   /** The same for the running process, which ignores later edits of its settings and CA files. */
-  loaded: (Pick<HostFacts, 'host' | 'pairs' | 'missingFiles'> & { changedCaFiles: string[] }) | undefined;
+  loaded:
+    | (Pick<HostFacts, 'host' | 'pairs' | 'missingFiles' | 'revocationLists'> & { changedCaFiles: string[] })
+    | undefined;
   /** Directories of the data that are absent, and that etcd's user may not create. */
   uncreatable: string[];
   disks: DiskSpace[];
@@ -217,6 +222,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     hasCaKey: existsSync(host.root.resolve(`${PKI}/ca.key`)),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
+    revocationLists: readRevocationLists(host),
     loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),
     uncreatable: findUncreatable(host),
     disks: readDiskSpace(host),
@@ -302,7 +308,13 @@ function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'
     pair.authorities && isChanged(pair.authorities.path) ? { ...pair, authorities: undefined } : pair,
   );
   const clients = pairs.filter(({ role }) => role === 'API server' || role === 'operator');
-  return { host, pairs: [...own, ...clients], missingFiles: findMissingFiles(host), changedCaFiles };
+  return {
+    host,
+    pairs: [...own, ...clients],
+    missingFiles: findMissingFiles(host),
+    revocationLists: readRevocationLists(host),
+    changedCaFiles,
+  };
 }
 
 /** Returns the owner of the WAL, if the settings are those of another member of its cluster. */

@@ -3,10 +3,8 @@ import { execFile } from 'node:child_process';
 import { createServer, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
-import { isFile } from '../../bytes/disk/directory.ts';
 import { lockHolderIn } from '../../bytes/disk/lock.ts';
 import { type FileIdentity, identityOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
-import { openFile, readAt } from '../../bytes/disk/source.ts';
 import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -22,6 +20,7 @@ import {
   socketOwners,
   type TcpSocket,
 } from '../processes.ts';
+import { findProgram, passesArguments } from '../program.ts';
 import { readMemberProcess } from '../readers/process.ts';
 import { apiServerOf } from '../readers/static-pod.ts';
 import { Root } from '../root.ts';
@@ -35,8 +34,6 @@ const LISTEN_FLAGS = [
   'listen-metrics-urls',
 ] as const;
 const PORT_FLAGS = [...LISTEN_FLAGS, 'advertise-client-urls'] as const;
-const ELF_MAGIC = '\x7fELF';
-const PROGRAM_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
 
 /** A process other than this etcd. */
 export interface Holder {
@@ -295,27 +292,11 @@ export async function readHostVersion(
   timeoutMs: number,
 ): Promise<MinorVersion | undefined> {
   if (!version || !('program' in version)) return version;
-  const paths = version.program.includes('/')
-    ? [version.program]
-    : PROGRAM_DIRECTORIES.map((one) => join(one, version.program));
-  const program = paths.flatMap((path) => [root.resolve(path), join(root.path, path)]).find(isFile);
+  const program = findProgram(root, version.program);
   if (program === undefined || root.isForeign || !passesArguments(program)) return undefined;
   const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: { PATH: process.env['PATH'] } } as const;
   const text = await new Promise<string>((resolve) =>
     execFile(program, ['--version'], limits, (_, stdout) => resolve(stdout)),
   );
   return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
-}
-
-/** Returns whether a program is a binary, or a script that only runs one. Any other script may start a member. */
-function passesArguments(program: string): boolean {
-  const head = headOf(program);
-  if (head.startsWith(ELF_MAGIC)) return true;
-  const [, target] = /^#!.*\nexec '?(\/[^\s']+)'?(?: etcd)? "\$@"\s*$/.exec(head) ?? [];
-  return target !== undefined && isFile(target) && headOf(target).startsWith(ELF_MAGIC);
-}
-
-function headOf(path: string): string {
-  using source = openFile(path);
-  return Buffer.from(readAt(source, 0, Math.min(source.size, 4096))).toString();
 }

@@ -1,18 +1,19 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, type Stats, statfsSync, statSync } from 'node:fs';
+import { accessSync, constants, readFileSync, type Stats, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isDirectory, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
+import { isDirectory, isFile, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { listensWithTls, type PairFile } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn, settingPath } from '../host.ts';
 import type { Account } from '../root.ts';
-import { settingList, settingText } from '../settings/launch.ts';
+import { settingList } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
 const SPARE_SEGMENT = '0.tmp';
 /** The directories in which kubeadm and the packages of etcd put the data directory. */
 const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
+const DER_SEQUENCE = 0x30;
 const STAT_BLOCK_BYTES = 512;
 const BITS = { r: 4, w: 2, x: 1 } as const;
 type Permission = keyof typeof BITS;
@@ -98,16 +99,36 @@ export function findUncreatable(host: Host): string[] {
   });
 }
 
+function revocationListsOf(host: Host): string[] {
+  return (['peer', 'client'] as const)
+    .filter((side) => listensWithTls(host, side))
+    .flatMap((side) => settingPath(host, `${side}-crl-file`) ?? []);
+}
+
+export interface RevocationList {
+  path: string;
+  format: 'DER' | 'PEM' | undefined;
+}
+
+/** Returns the readable revocation lists. etcd reads them at each connection. */
+export function readRevocationLists(host: Host): RevocationList[] {
+  const paths = [...new Set(revocationListsOf(host))];
+  return paths
+    .filter((path) => isFile(path) && accessError(path, constants.R_OK) === undefined)
+    .map((path) => {
+      const bytes = readFileSync(path);
+      const isPem = bytes.includes('-----BEGIN X509 CRL');
+      return { path, format: bytes[0] === DER_SEQUENCE ? 'DER' : isPem ? 'PEM' : undefined };
+    });
+}
+
 /** Returns the revocation lists and the keys for tokens that the settings name, and that do not exist. */
 export function findMissingFiles(host: Host): string[] {
   const { settings, view } = host;
   const keys = settingList(settings, 'auth-token').flatMap(
     (option) => /^(?:pub|priv)-key=(.+)/.exec(option)?.[1] ?? [],
   );
-  const lists = (['peer', 'client'] as const)
-    .filter((side) => listensWithTls(host, side))
-    .flatMap((side) => settingText(settings, `${side}-crl-file`) || []);
-  const paths = [...lists, ...keys].map((path) => localPathIn(view, path));
+  const paths = [...revocationListsOf(host), ...keys.map((path) => localPathIn(view, path))];
   return paths.filter((path) => accessError(path, constants.F_OK) === 'ENOENT');
 }
 

@@ -4,6 +4,7 @@ import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { argument } from '../../bytes/text/shell.ts';
 import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
+import { findProgram, isWrapperScript } from '../program.ts';
 import type { Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
 import { apiServerOf } from './static-pod.ts';
@@ -15,6 +16,10 @@ const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
 const MAIN_UNIT = 'etcd.service';
 /** Programs that run their arguments with another priority or on other cores. */
 const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
+/** The start and the end of a line for a shell that have no effect on the settings. */
+const SHELL_START = /^\s*(?:GO[A-Z]+=\S+\s+)*(?:exec\s+)?/;
+const REDIRECTIONS = /(?:\s+[12&]?>>?\s*(?:&[12]|[\w./-]+))*\s*$/;
+const SHELL_SYNTAX = /[$`;&|<>(){}~#\n]/;
 const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+/gs;
 const ASSIGNMENT = /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\n\\]|\\.)*)/gms;
 
@@ -92,7 +97,8 @@ function readUnit(root: Root, name: string): Host | undefined {
     const [key = '', value = environment[key]] = word.split(/=(.*)/s, 2);
     if (environment[key] === value) delete environment[key];
   }
-  const [program, ...args] = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
+  const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
+  const [program, ...args] = command;
   if (program === undefined || !startsMember(args)) return undefined;
 
   const binds = (directives.get('BindPaths') ?? []).flatMap(wordsOf).map((word) => {
@@ -115,6 +121,12 @@ function readUnit(root: Root, name: string): Host | undefined {
   const setsOwner = (directives.get('ExecStartPre') ?? []).some(
     (line) => isPreparedAsRoot(line) && /\bchown\b/.test(line),
   );
+  const programPath = findProgram(root, program);
+  const obstacles = [
+    [last('RootDirectory') ?? last('RootImage'), 'gives etcd a root of its own'],
+    [!isPlain, 'starts etcd through a shell'],
+    [programPath !== undefined && isWrapperScript(programPath), `starts etcd through the script ${program}`],
+  ] as const;
   const unit = argument(name.replace(/\.service$/, ''));
   return {
     kind: 'systemd',
@@ -123,7 +135,7 @@ function readUnit(root: Root, name: string): Host | undefined {
     settings: { ...settings, errors: [...errors, ...settings.errors] },
     view,
     version: { program },
-    unresolved: (last('RootDirectory') ?? last('RootImage')) && 'gives etcd a root of its own',
+    unresolved: obstacles.find(([isFound]) => isFound)?.[1],
     account:
       last('User') === undefined || bypassesModes || setsOwner
         ? undefined
@@ -218,17 +230,25 @@ const wordsOf = (text: string): string[] => (text.match(WORD) ?? []).map(unquote
 const valueOf = (text: string): string =>
   /^["']/.test(text) ? unquote(text) : text.replaceAll(/\\\n|\\(.)/g, '$1').trim();
 
-/** Returns etcd and its arguments, or nothing if the line starts another program. */
-function commandOf(line: string, environment: Readonly<Record<string, string>>): string[] {
+/**
+ * Returns etcd and its arguments, or nothing if the line starts another program. `isPlain` is false if a shell may change
+ * the arguments, the variables or the directory.
+ */
+function commandOf(
+  line: string,
+  environment: Readonly<Record<string, string>>,
+): { command: string[]; isPlain: boolean } {
   const words = wordsOf(line.replace(/^[-@:+!]+/, '')).flatMap((word) => {
     const name = /^\$(\w+)$/.exec(word)?.[1];
     if (name !== undefined) return wordsOf(environment[name] ?? '');
     return word.replaceAll(/\$\{(\w+)\}/g, (_, inner: string) => environment[inner] ?? '');
   });
   const isShell = /^(?:ba)?sh$/.test(basename(words[0] ?? '')) && words[1] === '-c';
-  const command = isShell ? wordsOf(words[2] ?? '') : words;
+  const script = isShell ? (words[2] ?? '').replace(SHELL_START, '').replace(REDIRECTIONS, '') : '';
+  const command = isShell ? wordsOf(script) : words;
   // The arguments of other programs, such as docker, are not those of etcd.
-  const isWrapped = isShell || WRAPPERS.includes(basename(words[0] ?? ''));
-  const at = command.findIndex((word, index) => (isWrapped || index === 0) && isEtcdProgram(word));
-  return at < 0 ? [] : command.slice(at);
+  const isWrapped = WRAPPERS.includes(basename(command[0] ?? ''));
+  const at = command.findIndex((word, index) => (isShell || isWrapped || index === 0) && isEtcdProgram(word));
+  const isPlain = (at === 0 || isWrapped) && !SHELL_SYNTAX.test(script);
+  return { command: at < 0 ? [] : command.slice(at), isPlain };
 }

@@ -66,28 +66,39 @@ interface FlagRules {
   hasDeprecations: boolean;
   /** Whether an empty `auto-compaction-mode` is rejected. */
   requiresCompactionMode: boolean;
+  /** Whether a revocation list may be PEM, and not only DER. */
+  readsPemCrl: boolean;
 }
 
 export const FLAG_RULES: Record<Version, FlagRules> = {
   // The flags of 3.4 are not recorded.
-  '3.4': { lacks: () => true, gates: [], hasDeprecations: false, requiresCompactionMode: false },
+  '3.4': {
+    lacks: () => true,
+    gates: [],
+    hasDeprecations: false,
+    requiresCompactionMode: false,
+    readsPemCrl: true,
+  },
   '3.5': {
     lacks: (name) => SINCE_3_6.includes(name) || ONLY_3_6.includes(name) || oldNameOf(name) !== undefined,
     gates: [],
     hasDeprecations: false,
     requiresCompactionMode: false,
+    readsPemCrl: true,
   },
   '3.6': {
     lacks: (name) => UNTIL_3_5.includes(name),
     gates: GATES_SINCE_3_6,
     hasDeprecations: true,
     requiresCompactionMode: true,
+    readsPemCrl: false,
   },
   '3.7': {
     lacks: (name) => UNTIL_3_5.includes(name) || UNTIL_3_6.includes(name) || isOldName(name),
     gates: [...GATES_SINCE_3_6, 'FastLeaseKeepAlive', 'PriorityRequest'],
     hasDeprecations: true,
     requiresCompactionMode: true,
+    readsPemCrl: false,
   },
 };
 

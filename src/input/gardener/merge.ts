@@ -344,7 +344,7 @@ class Merge {
       if (finding.code === 'delta.conflict') this.#conflict ??= finding.message;
       if (finding.code === 'delta.gap' && (problem !== firstGap || delta.revision <= history.revision))
         continue;
-      // Such revisions are not missing. `#lostEnd` reports that the result lacks them.
+      // The revisions in a later full backup are not missing. `#lostEnd` reports that the result lacks them.
       const isInLaterFull = this.#files.fulls.some(
         ({ timeMs, revision }) =>
           full.timeMs < timeMs && timeMs <= delta.timeMs && revision > history.revision,

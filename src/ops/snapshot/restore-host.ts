@@ -49,7 +49,8 @@ export async function prepareHost(
     throw await planHandover(path, { kind, root, environment, isRewritten }, context);
   }
   const [host] = hosts;
-  const isUsable = hosts.length === 1 && !isRancher(host!) && host!.settings.values.size > 0;
+  const isUsable =
+    hosts.length === 1 && !isRancher(host!) && !host!.unresolved && host!.settings.values.size > 0;
   return isUsable ? serviceOf(host!) : undefined;
 }
 

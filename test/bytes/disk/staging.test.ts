@@ -28,6 +28,9 @@ import { type Fault, faultyDisk, hastyDisk, recordingDisk } from '../../support/
 import { copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 
+// The umask removes a permission from the modes below, so that they must be set again.
+process.umask(0o077);
+
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
 /** Returns a disk on which one operation fails. */
@@ -101,7 +104,7 @@ for (const operation of ['setMode', 'setOwner', 'write', 'sync', 'close', 'renam
     assert.throws(
       () => {
         staged = stageFile(disk, path, {
-          mode: 0o600,
+          mode: 0o640,
           owner: { uid: process.getuid!(), gid: process.getgid!() },
         });
         staged.write(bytes('new'), 0);

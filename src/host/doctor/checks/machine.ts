@@ -112,7 +112,7 @@ export const checkAddresses: HostCheck = (facts) => {
 
 /** Another member may hold the only copy of some data, so no command ends it. */
 function endSteps({ pid, description, isMember }: Holder, facts: HostFacts): RemedyStep[] {
-  if (pid === undefined) return [step('Run etcdkit doctor as root to see that process, and stop it.')];
+  if (pid === undefined) return [step('Find that process as root, for example with lsof, and stop it.')];
   const end = isMember
     ? step(
         `${description} is an etcd with other settings, perhaps this member before a change. Find out what it serves before you stop it.`,

@@ -449,24 +449,30 @@ export const checkQuorum: HostCheck = (facts) => {
   if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
     return notChecked('this host was too busy to wait for the answers; raise --timeout');
   if (absent.some(({ member }) => facts.ledMembers.some(({ id }) => id === member.id))) return undefined;
-  // Another survivor can have writes that this member lacks.
-  const cluster = ownClusterOf(facts);
-  const survivors = cluster ? namesOf(cluster) : '';
   const untrustedCount = absent.filter(({ isUntrusted }) => isUntrusted).length;
   if (voters.length - absent.length + untrustedCount >= quorumOf(voters)) return undefined;
   const remaining = knownMembersOf(facts).filter(
     (one) =>
       (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
   );
+  // Another survivor can have writes that this member lacks. `recover` fails until its copy is there.
+  const others = remaining.filter(({ id }) => id !== ownIdOf(facts)).map(nameOfMember);
+  const copies = others.map((name) => `copy-of-${name}`);
+  const [dataDir, walDir] = [dataDirOf(facts.host), settingPath(facts.host, 'wal-dir')];
+  const recover =
+    copies.length === 0
+      ? recoverCommand(dataDir, walDir)
+      : `etcdkit recover ${[dataDir, walDir ?? [], copies].flat().map(pathArgument).join(' ')}`;
+  const copySteps = others.map((name, at) =>
+    step(
+      `${name} may have later writes. Stop its etcd, and copy its data directory with its WAL to ${copies[at]} here.`,
+    ),
+  );
   const rebuild = [
-    step(
-      `Go on only if those members are lost for good, and cannot start again.${survivors && ` Stop etcd on ${survivors} too.`}`,
-    ),
+    step('Go on only if those members are lost for good, and cannot start again.'),
+    ...copySteps,
     ...stopSteps(facts),
-    step(
-      `Write a backup${survivors && `, with a copy of the data of ${survivors} as a further argument`}`,
-      `${recoverCommand(dataDirOf(facts.host), settingPath(facts.host, 'wal-dir'))} --keep-tail -o rescued.db`,
-    ),
+    step('Write a backup', `${recover} --keep-tail -o rescued.db`),
     restoreStep(facts, remaining),
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ];

@@ -10,8 +10,10 @@ import {
   hasWeakSignature,
 } from '../../../format/tls/extensions.ts';
 import { isForHost } from '../../../format/tls/names.ts';
+import { formatMinor, knownVersion } from '../../../store/versions.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
+import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf } from '../cluster.ts';
 import type { HostFacts, Peer } from '../facts.ts';
@@ -140,6 +142,33 @@ function unsetPairs({ host: { settings } }: HostFacts): string[] {
   });
 }
 
+function unusableList({ revocationLists, own, version }: HostFacts): CheckResult {
+  const known = knownVersion(own.metrics?.release ?? (version ? formatMinor(version) : ''));
+  const readsPem = known === undefined || FLAG_RULES[known].readsPemCrl;
+  const list = revocationLists.find(({ format }) => format === undefined || (format === 'PEM' && !readsPem));
+  if (!list) return undefined;
+  const [path, converted] = [list.path, `${list.path}.der`].map(pathArgument);
+  return {
+    summary: 'etcd cannot read a revocation list, so it rejects every certificate',
+    proof: [
+      list.format
+        ? `${list.path} is PEM, and etcd ${known} reads only DER`
+        : `${list.path} is neither DER nor PEM`,
+    ],
+    steps: [
+      list.format
+        ? step(
+            'Convert it. A running etcd loads it by itself',
+            `openssl crl -in ${path} -outform DER -out ${converted}`,
+            `cp -b ${converted} ${path}`,
+          )
+        : step('Write it again from the CA, in the format DER.'),
+    ],
+    avoid: 'Do not remove the setting: it protects the cluster.',
+    isWarning: own.health?.isHealthy === true && own.clientFailures?.length === 0,
+  };
+}
+
 export const checkTlsFiles: HostCheck = (facts) => {
   if (facts.missingFiles.length > 0) {
     return {
@@ -149,6 +178,8 @@ export const checkTlsFiles: HostCheck = (facts) => {
       avoid: 'Do not remove the setting: it protects the cluster.',
     };
   }
+  const unusable = unusableList(facts);
+  if (unusable) return unusable;
   const unset = unsetPairs(facts);
   if (unset.length > 0) {
     return {
