@@ -142,7 +142,7 @@ function unsetPairs({ host: { settings } }: HostFacts): string[] {
   });
 }
 
-function unusableList({ revocationLists, own, version }: HostFacts): CheckResult {
+function unusableList({ revocationLists, own, version, isRunning }: HostFacts): CheckResult {
   const known = knownVersion(own.metrics?.release ?? (version ? formatMinor(version) : ''));
   const readsPem = known === undefined || FLAG_RULES[known].readsPemCrl;
   const list = revocationLists.find(({ format }) => format === undefined || (format === 'PEM' && !readsPem));
@@ -165,7 +165,8 @@ function unusableList({ revocationLists, own, version }: HostFacts): CheckResult
         : step('Write it again from the CA, in the format DER.'),
     ],
     avoid: 'Do not remove the setting: it protects the cluster.',
-    isWarning: own.health?.isHealthy === true && own.clientFailures?.length === 0,
+    // The list does not prevent a start.
+    isWarning: !isRunning || (own.health?.isHealthy === true && own.clientFailures?.length === 0),
   };
 }
 
@@ -178,8 +179,6 @@ export const checkTlsFiles: HostCheck = (facts) => {
       avoid: 'Do not remove the setting: it protects the cluster.',
     };
   }
-  const unusable = unusableList(facts);
-  if (unusable) return unusable;
   const unset = unsetPairs(facts);
   if (unset.length > 0) {
     return {
@@ -206,7 +205,10 @@ export const checkTlsFiles: HostCheck = (facts) => {
   });
   const hidden = facts.pairs.find(({ isHidden }) => isHidden);
   if (broken.length + authorities.length === 0)
-    return hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`);
+    return (
+      unusableList(facts) ??
+      (hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`))
+    );
   const paths = [...new Set(authorities.map(({ path }) => path))];
   // etcd reads a CA file only at its start, and a key pair at each connection.
   const isUnloaded = paths.every((path) => facts.loaded?.changedCaFiles.includes(path) ?? true);
