@@ -4,7 +4,7 @@ import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
 import { FAILED_SUFFIX } from '../input/backup-name.ts';
-import { isNamedAsBackup } from '../input/layouts.ts';
+import { isOutsideLayout } from '../input/layouts.ts';
 import type { CommandLine } from './argv.ts';
 import { flagText } from './flags.ts';
 
@@ -33,8 +33,8 @@ export async function withNewestBackup(
     ...words,
   ].join(' ');
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
-  const isStranger = !isNamedAsBackup(newest.path) && backups.some((one) => isNamedAsBackup(one.path));
-  const isSuspect = isStranger || FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
+  const isSuspect =
+    isOutsideLayout(newest.path, backups) || FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
   const doubt = isSuspect ? `its newest file, ${newest.path}, may not be a good backup` : list.doubt;
   return new ToolError(error.code, message, {
     hint: doubt

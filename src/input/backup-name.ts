@@ -112,7 +112,10 @@ export function doubtAboutNewest(path: string, others: ReadonlyArray<{ path: str
   const broken = findLastBreak([...own.filter(({ timeMs }) => timeMs < newest.timeMs), { ...newest, path }]);
   const isHigher = ({ revision }: BackupName): boolean => revision > newest.revision;
   const signs = [
-    ['the revision fell', own.findLast(isHigher)],
+    [
+      'the revision fell',
+      own.findLast((one) => isHigher(one) && Math.abs(newest.timeMs - one.timeMs) > CONCURRENT_MS),
+    ],
     [broken?.evidence, broken?.before],
     ['the cluster id changed and the revision fell', predecessorsOf(newest, named).findLast(isHigher)],
   ] as const;

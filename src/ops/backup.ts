@@ -233,10 +233,14 @@ async function fetchFrom(
   { disk, signal, progress }: Context,
 ): Promise<Fetched> {
   const { endpoint, clusterId } = member;
-  const timeMs = Date.now();
+  let timeMs = 0;
   const pacer = new Pacer({ signal, progress: progress?.('fetching') });
   const { sizeBytes } = await createFile(disk, path, (file) =>
-    withMember(server, member, signal, (client) => streamBackup(client, outputTo(file), pacer)),
+    withMember(server, member, signal, (client) => {
+      // The names of overlapping jobs keep the order of their revisions only if the time is that of this request.
+      timeMs = Date.now();
+      return streamBackup(client, outputTo(file), pacer);
+    }),
   ).catch((error: unknown) => {
     if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
     throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, {

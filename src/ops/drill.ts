@@ -21,7 +21,7 @@ import {
   postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
-import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
+import { isNamedAsText, isOutsideLayout, parseGardenerName } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { streamSourceOf } from '../input/sources.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
@@ -205,6 +205,8 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
     });
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
+  if (newest && !newest.parts && isOutsideLayout(newest.path, list.backups))
+    context.notice?.(`${newest.path} is not named like the other backups; to skip it, add --exclude GLOB`);
   if (list.isFolder && !newest) throw noBackupError(list);
   for (const { path, reason, isKnown } of list.skipped)
     if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))

@@ -3,8 +3,8 @@
  * that array. Source: gardener/etcd-backup-restore pkg/snapshot/snapshotter.
  */
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { type Extent, extentChunks } from '../../bytes/disk/chunks.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { type JsonValue, parseJson } from '../proto/json-ids.ts';
 import { isObject } from '../proto/member-json.ts';
@@ -45,19 +45,27 @@ export async function* deltaRevisions(
   for await (const text of objectsOf(content, file, signal)) {
     const event = decodeDeltaEvent(text);
     if (!event) throw malformed(file, 'an item is not an event of etcd');
-    const first = events[0]?.kv;
-    // A revision changes each key once, so the first key again begins a repetition.
-    if (
-      first &&
-      (event.kv.modRevision !== first.modRevision || compareBytes(event.kv.key, first.key) === 0)
-    ) {
-      yield events;
+    if (events.length > 0 && event.kv.modRevision !== events[0]!.kv.modRevision) {
+      yield withoutRepeats(events);
       events = [];
     }
     events.push(event);
   }
   if (events.length === 0) throw malformed(file, 'it has no events');
-  yield events;
+  yield withoutRepeats(events);
+}
+
+/** A delta can hold a whole revision several times. A repeated key proves nothing, because a transaction can change it twice. */
+function withoutRepeats(events: DeltaEvent[]): DeltaEvent[] {
+  const isSame = (a: DeltaEvent, b: DeltaEvent): boolean =>
+    a.isDelete === b.isDelete && isDeepStrictEqual(a.kv, b.kv);
+  const period = events.findIndex(
+    (_, size) =>
+      size > 0 &&
+      events.length % size === 0 &&
+      events.every((one, at) => at < size || isSame(one, events[at - size]!)),
+  );
+  return period < 0 ? events : events.slice(0, period);
 }
 
 /** Yields the text of each item of the array. The strings in it are names, base64 and times, which have no braces. */

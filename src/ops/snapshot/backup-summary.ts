@@ -82,7 +82,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
     : (listed ?? {});
   const datedPath = lastPartOf(listed?.parts ?? []) ?? path;
-  const takenMs = exactTimeOf(datedPath) ?? Infinity;
+  const takenMs = latestTimeOf(datedPath);
   const state = stateOf(report, sizeBytes !== undefined);
   const finding = findings.find(countsAsDamage);
   const problem = finding
@@ -107,13 +107,11 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
   };
 }
 
-/** Returns the time in a name that a known writer has given with its zone. A copy or an upload gives the file a new time. */
-function exactTimeOf(path: string): number | undefined {
+/** Returns the latest time that the name from a known writer allows. A copy or an upload gives the file a new time. */
+function latestTimeOf(path: string): number {
   const parsed = parseBackupName(basename(path)) ?? parseGardenerName(basename(path));
-  return (
-    parsed?.timeMs ??
-    (isNamedAsBackup(path) && zoneErrorOf(path) === 0 ? timeInName(path) || undefined : undefined)
-  );
+  const namedMs = isNamedAsBackup(path) ? timeInName(path, Infinity) + zoneErrorOf(path) : Infinity;
+  return parsed?.timeMs ?? (namedMs || Infinity);
 }
 
 const lastPartOf = (parts: ReadonlyArray<{ name: string }>): string | undefined =>

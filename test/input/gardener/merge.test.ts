@@ -109,6 +109,12 @@ const ROWS: readonly Row[] = [
     'good',
     'CONSISTENT 7',
   ],
+  [
+    'a transaction that changes a key twice',
+    [full(5), delta(6, 7, [eventAt(6), { ...eventAt(6, 'x'), version: 2 }, eventAt(7)])],
+    'good',
+    'CONSISTENT 7',
+  ],
   ['an unpacked delta', [full(5), renamed(delta(6, 7), /$/, '.json')], 'good', 'CONSISTENT 7'],
   [
     'a delta beyond its name',

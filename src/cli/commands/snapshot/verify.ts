@@ -1,6 +1,7 @@
 /** The `snapshot verify` command. */
+import { isOutsideLayout } from '../../../input/layouts.ts';
 import { locationOf } from '../../../input/operand.ts';
-import type { BackupSummary } from '../../../ops/snapshot/backup-summary.ts';
+import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
 import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
 import type { verifySnapshot, VerifySnapshotOptions } from '../../../ops/snapshot/verify.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -144,12 +145,12 @@ function printSummary(call: VerifyCall, format: Format | 'prometheus', summary: 
 /** Writes the skipped files, the warnings and an exceeded age to stderr. */
 function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
   const limit = `${flagText('max-age')} ${given.get('max-age')}`;
+  const mayBeOther = ({ state, path }: CheckedBackup): boolean =>
+    state === 'unchecked' && isOutsideLayout(path, summary.backups);
   const lines = [
     ...summary.skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
     ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),
-    ...(summary.backups.some(
-      ({ state, problem }) => state === 'unchecked' && problem?.code === 'kind.unknown',
-    )
+    ...(summary.backups.some(mayBeOther)
       ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
       : []),
     ...(summary.isTooOld ? [`Error: ${tooOldText(summary, limit)}`] : []),
