@@ -40,12 +40,12 @@ const OTHERS: ReadonlyArray<readonly [path: string, what: string, hint: string]>
   [
     '/var/lib/rancher/k3s/server',
     'k3s without a configuration of etcd',
-    'use journalctl -u k3s; if the data is lost, k3s server --cluster-reset restores it',
+    'use journalctl -u k3s; a server that joins another one gets its data at its next start',
   ],
   [
     '/var/lib/rancher/rke2/server',
     'RKE2 without a configuration of etcd',
-    'use journalctl -u rke2-server; if the data is lost, rke2 server --cluster-reset restores it',
+    'use journalctl -u rke2-server; a server that joins another one gets its data at its next start',
   ],
 ];
 

@@ -218,6 +218,21 @@ test('names a revocation list in PEM only for a version that needs DER', async (
   assert.deepEqual([await causesOf('3.6.5'), await causesOf('3.5.9')], [['tls-file'], []]);
 });
 
+test('names both absent voters if one is down and the other rejects this member', async (t) => {
+  const failing = ({ url }: Peer): Peer => {
+    const isDown = url.includes('//b');
+    return {
+      url,
+      failure: { kind: isDown ? 'silent' : 'rejected', reason: 'no', isAboutCertificate: !isDown },
+    };
+  };
+  const { causes } = await diagnoseCluster(t, failing, { hasLeader: false });
+  assert.deepEqual(
+    causes.map(({ id, proof }) => [id, proof.length]),
+    [['no-quorum', 2]],
+  );
+});
+
 test('warns of a peer without a leader, and does not judge one without a client port', async (t) => {
   const leaderless = await diagnoseCluster(
     t,
@@ -259,7 +274,7 @@ test('warns of a single member that has begun anew beside its former data', asyn
   assert.ok(!(await warningsAt(1)).includes('new-cluster'));
 });
 
-test('does not blame signals for the end of a member without a WAL', async (t) => {
+test('does not blame signals for the end of a member without a WAL, or for old runs', async (t) => {
   const run = {
     startedMs: 0,
     stoppedAfterMs: 9,
@@ -267,11 +282,14 @@ test('does not blame signals for the end of a member without a WAL', async (t) =
     lastError: undefined,
     isFatal: false,
   };
-  const isNamedWith = async (wal: 'used' | 'absent'): Promise<boolean> =>
-    diagnose(await factsOf(t, { isRunning: false, runs: [run, run], data: { wal } })).causes.some(
+  const isNamedWith = async (wal: 'used' | 'absent', nowMs = 99): Promise<boolean> =>
+    diagnose(await factsOf(t, { nowMs, isRunning: false, runs: [run, run], data: { wal } })).causes.some(
       ({ id }) => id === 'killed',
     );
-  assert.deepEqual([await isNamedWith('used'), await isNamedWith('absent')], [true, false]);
+  assert.deepEqual(
+    [await isNamedWith('used'), await isNamedWith('absent'), await isNamedWith('used', 3_600_000)],
+    [true, false, false],
+  );
 });
 
 test('names a changed CA file only if the member lacks the leader of the others', async (t) => {

@@ -86,6 +86,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
     id === ownIdOf(facts) || peerUrls.some((url) => facts.ownUrls.includes(url));
   const others = knownMembersOf(facts).filter((one) => !isOwn(one) && (hasStarted(one) || !one.isLearner));
   const isAcceptedElsewhere = facts.peers.some(({ members, failure }) => members && !failure);
+  const lacksLeader = facts.own.metrics?.hasLeader === false;
   return others.flatMap((member) => {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
     const isPresent = ({ clusterId: id, distrust }: Peer): boolean =>
@@ -100,7 +101,11 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
           : `it is a member of another cluster, ${formatId(other)}`;
     return {
       member,
-      isCertain: other !== undefined || failure?.kind !== 'rejected' || isAcceptedElsewhere,
+      isCertain:
+        other !== undefined ||
+        failure?.kind !== 'rejected' ||
+        isAcceptedElsewhere ||
+        (failure.isAboutCertificate && lacksLeader),
       isUntrusted: distrust !== undefined,
       text: `${nameOfMember(member)} at ${url}${hasStarted(member) ? '' : ', which has never started'}: ${reason}`,
     };

@@ -3,6 +3,7 @@ import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
 import * as machine from './checks/machine.ts';
 import * as membership from './checks/membership.ts';
+import * as quorum from './checks/quorum.ts';
 import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import type { HostFacts } from './facts.ts';
@@ -90,17 +91,17 @@ const CHECKS = [
     'diverged',
   ],
   ['peer-url-changed', 'cause', membership.checkPeerUrl, 'duplicate-member', ...IDENTITY],
-  ['peer-untrusted', 'cause', membership.checkUntrustedPeers, ...IDENTITY, ...CERTIFICATES],
+  ['peer-untrusted', 'cause', quorum.checkUntrustedPeers, ...IDENTITY, ...CERTIFICATES],
   [
     'isolated',
     'cause',
-    membership.checkIsolation,
+    quorum.checkIsolation,
     ...IDENTITY,
     ...CERTIFICATES,
     'peer-untrusted',
     'address-changed',
   ],
-  ['no-quorum', 'cause', membership.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
+  ['no-quorum', 'cause', quorum.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
   [
     'client-url',
     'cause',
@@ -127,7 +128,7 @@ const CHECKS = [
   [
     'peer-down',
     'warning',
-    membership.checkPeers,
+    quorum.checkPeers,
     ...IDENTITY,
     ...CERTIFICATES,
     'peer-untrusted',

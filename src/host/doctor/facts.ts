@@ -15,7 +15,7 @@ import { findStrayEntry } from '../../member/paths.ts';
 import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
-import { clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
+import { chainTo, clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
@@ -37,6 +37,7 @@ import {
 } from './machine.ts';
 import {
   type ProbeAccess,
+  askChainFault,
   askClientPort,
   askHash,
   askHealth,
@@ -121,6 +122,8 @@ export interface HostFacts {
     health?: MemberHealth | undefined;
     /** The advertised client URLs that do not answer. */
     clientFailures?: Array<ProbeFailure & { url: string }>;
+    /** The reason why a client that trusts the CA of the server still rejects its chain. */
+    chainFault?: string | undefined;
     /** The reason why there are no metrics. */
     failure?: ProbeFailure | undefined;
   };
@@ -249,7 +252,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const [version, runs, own, { peers, registered }, ledMembers] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
-    mayRun ? askOwn(serving, { data, loaded: local.loaded }, access.client) : {},
+    mayRun ? askOwn(serving, { data, pairs, loaded: local.loaded }, access.client) : {},
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
     machine ? findLedMembers(data, access.client) : [],
   ]);
@@ -337,7 +340,7 @@ function askOwnPeerPort({ settings }: Host, access: ProbeAccess): Promise<PeerAn
 /** The port of the metrics answers even while the client port waits for a quorum. */
 async function askOwn(
   { settings }: Host,
-  { data, loaded }: Pick<HostFacts, 'data' | 'loaded'>,
+  { data, pairs, loaded }: Pick<HostFacts, 'data' | 'pairs' | 'loaded'>,
   access: ProbeAccess,
 ): Promise<HostFacts['own']> {
   const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
@@ -356,9 +359,14 @@ async function askOwn(
       ? await askHealthByRead(listened, stored && alarmName(stored.alarm).toLowerCase(), access)
       : await askHealth(url, access);
   };
-  const [metrics, reported, ofListener, ...failures] = await Promise.all([
+  const served = (loaded?.pairs ?? pairs).find(({ role }) => role === 'server')?.certificates ?? [];
+  const authorities = pairs
+    .map((pair) => pair.authorities)
+    .find((file) => served.length > 0 && file && chainTo(served, file.certificates, Date.now()));
+  const [metrics, reported, chainFault, ofListener, ...failures] = await Promise.all([
     asked,
     askSafely(),
+    askChainFault(listened, { ...access, authorities }),
     askClientPort(listened, access),
     ...advertised.map((one) => askClientPort(one, asClient)),
   ]);
@@ -368,7 +376,9 @@ async function askOwn(
     ? { ...reported, isHealthy: false, reason: `${listened}: ${ofListener.reason}` }
     : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
-  return 'hasLeader' in metrics ? { metrics, health, clientFailures } : { failure: metrics, health };
+  return 'hasLeader' in metrics
+    ? { metrics, health, clientFailures, chainFault }
+    : { failure: metrics, health };
 }
 
 /** With the v2 API, `/health` sends a request through raft, at which a later etcd can panic. etcd 3.4 always does that. */

@@ -295,6 +295,13 @@ export function askHealthByRead(
   });
 }
 
+/** Returns Node's code for the reason why a client with the CAs of `access` rejects the chain of a server, if it does. */
+export async function askChainFault(url: string, access: ProbeAccess): Promise<string | undefined> {
+  if (!access.authorities?.certificates.length || !addressOf(url).isSecure) return undefined;
+  const distrust = (await ask(url, { path: '/version' }, access)).answer?.distrust;
+  return distrust === 'ERR_TLS_CERT_ALTNAME_INVALID' ? undefined : distrust;
+}
+
 /** Returns why a client cannot use a client URL, or undefined if it can. */
 export async function askClientPort(url: string, access: ProbeAccess): Promise<ProbeFailure | undefined> {
   const { answer, failure } = await ask(url, { path: '/version' }, access);

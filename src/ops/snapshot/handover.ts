@@ -84,6 +84,7 @@ export async function planHandover(
   // The flags of the unit do not apply to a command in a shell.
   const isMoved = readRancherSetting(root, kind, ['data-dir', 'd']) !== undefined;
   const dataFlag = isMoved ? ` --data-dir=${pathArgument(dirname(server))}` : '';
+  const joins = readRancherSetting(root, kind, ['server', 's']);
   const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${dataFlag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
@@ -92,6 +93,14 @@ export async function planHandover(
     `nothing was restored: ${kind} must do that itself. ${path} is good, and fits the token in ${source}`,
     {
       steps: [
+        ...(joins
+          ? [
+              {
+                text: `remove the setting server here, or ${kind} refuses the reset`,
+                command: `vi ${pathArgument(joins.source)}`,
+              },
+            ]
+          : []),
         { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
         { text: 'restore on this server', command: reset },
         { text: 'start this server', command: `systemctl start ${unit}` },
@@ -125,7 +134,7 @@ function assertToken(
     [root.resolve(file), root.read(file)],
   ] as const;
   const [source, token] = places.find(([, text]) => text?.trim()) ?? [];
-  const hint = `export ${variable} with the token of the cluster that made the backup`;
+  const hint = `export ${variable} with the token of the cluster that made the backup; the environment file of the unit may have it`;
   if (source === undefined)
     throw new RefusedError(
       'restore.token',

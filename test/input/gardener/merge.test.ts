@@ -111,7 +111,15 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a transaction that changes a key twice',
-    [full(5), delta(6, 7, [eventAt(6), { ...eventAt(6, 'x'), version: 2 }, eventAt(7)])],
+    [
+      full(5),
+      delta(6, 7, [
+        { key: text('k5'), modRevision: 6 },
+        { ...eventAt(6), key: text('k5') },
+        eventAt(6),
+        eventAt(7),
+      ]),
+    ],
     'good',
     'CONSISTENT 7',
   ],

@@ -46,6 +46,8 @@ const FINDINGS_SHOWN = 2;
 const QUOTA_SHARE_MAX = 0.8;
 /** A run that a signal ends after a longer time was probably stopped on purpose. */
 const SHORT_RUN_MS = 10 * 60_000;
+/** The kubelet and systemd start etcd again within minutes, so an older run does not explain why it is down now. */
+const RECENT_RUN_MS = 30 * 60_000;
 
 /** Returns the steps for a member whose own files are unusable. */
 function repairSteps(facts: HostFacts): RemedyStep[] {
@@ -414,6 +416,7 @@ export const checkKills: HostCheck = (facts) => {
   if (
     ended.length < count ||
     !ended.every(isShort) ||
+    !(facts.nowMs - ended.at(-1)!.startedMs < RECENT_RUN_MS) ||
     facts.own.health?.isHealthy ||
     facts.data.wal === 'absent' ||
     host.manifestFault?.kind === 'moved'

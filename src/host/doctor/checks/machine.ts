@@ -111,13 +111,20 @@ export const checkAddresses: HostCheck = (facts) => {
 };
 
 /** Another member may hold the only copy of some data, so no command ends it. */
-function endSteps({ pid, description, isMember }: Holder, facts: HostFacts): RemedyStep[] {
+function endSteps(
+  { pid, description, isMember }: Holder,
+  facts: HostFacts,
+  { endsChildren = false } = {},
+): RemedyStep[] {
   if (pid === undefined) return [step('Find that process as root, for example with lsof, and stop it.')];
   const end = isMember
     ? step(
         `${description} is an etcd with other settings, perhaps this member before a change. Find out what it serves before you stop it.`,
       )
-    : step(`Stop ${description}, or the service that runs it`, `kill ${pid}`);
+    : step(
+        `Stop ${description}, or the service that runs it`,
+        `kill ${pid}${endsChildren ? ` $(pgrep -P ${pid})` : ''}`,
+      );
   return [end, ...restartSteps(facts)];
 }
 
@@ -132,7 +139,8 @@ export const checkLock: HostCheck = (facts) => {
     proof: [
       `${holder.description} holds the lock on member/snap/db in ${dataDirOf(facts.host)}, and has none of etcd's ports`,
     ],
-    steps: endSteps(holder, facts),
+    // A child inherits the lock.
+    steps: endSteps(holder, facts, { endsChildren: true }),
     avoid: 'Do not delete or copy over the database: the lock ends with its process.',
   };
 };

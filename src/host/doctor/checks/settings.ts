@@ -122,6 +122,7 @@ export const checkVersion: HostCheck = (facts) => {
   };
   const newer = Object.entries(marks).find(([, mark]) => mark !== undefined && isNewer(mark, version));
   if (!newer) return undefined;
+  const known = knownVersion(formatMinor(version));
   const needed = newer[1]!.replace(/\.\d+$/, '');
   return {
     summary: `etcd ${formatMinor(version)} is too old for its data`,
@@ -135,6 +136,8 @@ export const checkVersion: HostCheck = (facts) => {
       ),
     ],
     avoid: 'Do not delete the data: the old version cannot join a newer cluster either.',
+    // etcd 3.4 does not read these marks. The full check shows whether it can start.
+    isWarning: known !== undefined && !isSupportedVersion(known),
   };
 };
 

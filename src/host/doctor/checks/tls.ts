@@ -15,7 +15,7 @@ import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '.
 import { isRancher } from '../../host.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
-import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf } from '../cluster.ts';
+import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf, quorumOf } from '../cluster.ts';
 import type { HostFacts, Peer } from '../facts.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
@@ -343,7 +343,7 @@ function wrongUsages(facts: HostFacts): Mismatch[] {
 }
 
 /** The probes show whether etcd accepts a client, but not whether a client in Go accepts etcd. */
-function wrongForGo({ pairs, nowMs }: HostFacts): Mismatch[] {
+function wrongForGo({ pairs, nowMs, own }: HostFacts): Mismatch[] {
   const pair = pairs.find(({ role }) => role === 'server');
   if (!pair?.pem) return [];
   const known = pairs.flatMap(({ authorities }) => authorities?.certificates ?? []);
@@ -356,6 +356,7 @@ function wrongForGo({ pairs, nowMs }: HostFacts): Mismatch[] {
     'has an unknown critical extension': () => chain.some(hasUnknownCriticalExtension),
     'breaks a constraint of its CA': () =>
       chain.some((one, at) => at > 0 && !allowsChain(one, chain.slice(0, at))),
+    [`fails the check of a client (${own.chainFault})`]: () => own.chainFault !== undefined,
   };
   try {
     return Object.entries(faults)
@@ -389,7 +390,12 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
   if (!outgoing?.pem || !hasPeers(facts)) return ofClients;
   // During a rotation of the CA, only the peers know which certificates count.
   const isAccepted = peers.some(({ members, failure }) => members && !failure);
-  const rejections = peers.filter(({ failure }) => failure?.isAboutCertificate);
+  const objectors = peers.filter(({ failure }) => failure?.isAboutCertificate);
+  // If the others are down, a minority that objects can be the wrong side.
+  const mayBeOutvoted =
+    objectors.length < quorumOf(knownMembersOf(facts)) &&
+    peers.some(({ failure }) => failure?.kind === 'silent');
+  const rejections = mayBeOutvoted && isForClients(outgoing.certificates[0]!) ? [] : objectors;
   const isDated = outgoing.certificates.every((one) => isValidAt(one, nowMs));
   const usage = isForClients(outgoing.certificates[0]!)
     ? []

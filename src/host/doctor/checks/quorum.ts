@@ -1,0 +1,137 @@
+/** Checks of the other members: which of them take part in the cluster, and whether they are a quorum. */
+import { plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { recoverCommand } from '../../../check/advice.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
+import { dataDirOf, settingPath } from '../../host.ts';
+import {
+  absenteesOf,
+  hasStarted,
+  knownMembersOf,
+  nameOfMember,
+  ownClusterOf,
+  ownIdOf,
+  quorumOf,
+} from '../cluster.ts';
+import { restoreStep, step, stopSteps } from '../remedies.ts';
+import { type HostCheck, notChecked } from './check.ts';
+import { withoutMachine } from './machine.ts';
+
+function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
+  // A member gets its name at its first start.
+  const names = others.map(({ member }) => member.name || member.peerUrls[0]);
+  return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${names.join(' and ')}.`;
+}
+
+export const checkUntrustedPeers: HostCheck = (facts) => {
+  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
+  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
+  const untrusted = absent.filter(({ isUntrusted }) => isUntrusted);
+  const lackingCount = quorumOf(voters) - (voters.length - absent.length);
+  if (lackingCount <= 0 || untrusted.length < lackingCount || facts.own.health?.isHealthy) return undefined;
+  if (voters.length === 0) return undefined;
+  return {
+    summary: 'this member has no quorum, because it rejects the certificates of other members',
+    proof: untrusted.map(({ text }) => text),
+    steps: [step(`Those members run, so correct their certificates. ${askOnHosts(untrusted)}`)],
+    avoid: 'Do not restore a backup or replace a member: the data is not the cause.',
+    isWarning: !facts.isRunning,
+  };
+};
+
+export const checkIsolation: HostCheck = (facts) => {
+  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
+  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
+  const led = absent.filter(
+    ({ member, isUntrusted }) => !isUntrusted && facts.ledMembers.some(({ id }) => id === member.id),
+  );
+  if (led.length === 0 || voters.length - absent.length >= quorumOf(voters) || facts.own.health?.isHealthy)
+    return undefined;
+  if (facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
+  return {
+    summary: 'this member cannot reach the peer ports of the others, which have a leader',
+    proof: led.map(({ text }) => `${text}, but its client port reports a leader`),
+    steps: [step('Check the network and the firewall between the peer ports, in both directions.')],
+    avoid: 'Do not restore a backup or use --force-new-cluster here: the others still take writes.',
+    isWarning: !facts.isRunning,
+  };
+};
+
+export const checkQuorum: HostCheck = (facts) => {
+  if (!facts.machine) return withoutMachine(facts);
+  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
+  const absent = absenteesOf(facts).filter(({ member, isCertain }) => isCertain && !member.isLearner);
+  if (voters.length - absent.length >= quorumOf(voters) || voters.length === 0 || facts.own.health?.isHealthy)
+    return undefined;
+  if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
+    return notChecked('this host was too busy to wait for the answers; raise --timeout');
+  if (absent.some(({ member }) => facts.ledMembers.some(({ id }) => id === member.id))) return undefined;
+  const untrustedCount = absent.filter(({ isUntrusted }) => isUntrusted).length;
+  if (voters.length - absent.length + untrustedCount >= quorumOf(voters)) return undefined;
+  const remaining = knownMembersOf(facts).filter(
+    (one) =>
+      (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
+  );
+  // Another survivor can have writes that this member lacks. `recover` fails until its copy is there.
+  const others = remaining.filter(({ id }) => id !== ownIdOf(facts)).map(nameOfMember);
+  const copies = others.map((name) => `copy-of-${name}`);
+  const [dataDir, walDir] = [dataDirOf(facts.host), settingPath(facts.host, 'wal-dir')];
+  const recover =
+    copies.length === 0
+      ? recoverCommand(dataDir, walDir)
+      : `etcdkit recover ${[dataDir, walDir ?? [], copies].flat().map(pathArgument).join(' ')}`;
+  const copySteps = others.map((name, at) =>
+    step(
+      `${name} may have later writes. Stop its etcd, and copy its data directory with its WAL to ${copies[at]} here.`,
+    ),
+  );
+  const rebuild = [
+    step('Go on only if those members are lost for good, and cannot start again.'),
+    ...copySteps,
+    ...stopSteps(facts),
+    step('Write a backup', `${recover} --keep-tail -o rescued.db`),
+    restoreStep(facts, remaining),
+    step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
+  ];
+  return {
+    summary: `the cluster has no quorum: ${absent.length} of ${plural(voters.length, 'voter')} do not take part`,
+    proof: absent.map(({ text }) => text),
+    steps: [
+      step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),
+      ...rebuild,
+    ],
+    avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
+    // The missing quorum does not end etcd, unless a probe or a timeout stops it.
+    isWarning:
+      !facts.isRunning &&
+      facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
+  };
+};
+
+export const checkPeers: HostCheck = (facts) => {
+  if (!facts.machine) return undefined;
+  const absent = absenteesOf(facts);
+  if (knownMembersOf(facts).length === 0 && facts.data.accessError !== undefined)
+    return notChecked(`${facts.data.accessError}; run this as root`);
+  const peers = facts.own.health?.isHealthy ? (ownClusterOf(facts)?.peers ?? []) : [];
+  // A firewall in front of the client ports would hide those of all members.
+  const areClientPortsOpen = !facts.wasStalled && peers.some(({ metrics }) => metrics);
+  const idle = peers
+    .filter(({ metrics, member }) =>
+      metrics ? !metrics.hasLeader : areClientPortsOpen && hasStarted(member!),
+    )
+    .map(({ member, metrics }) => ({
+      member: member!,
+      text: `${nameOfMember(member!)} answers, but ${metrics ? 'has no leader' : 'not on its client port'}`,
+    }));
+  const certain = [...absent.filter(({ isCertain }) => isCertain), ...idle];
+  if (certain.length === 0)
+    return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
+  const names = certain.map(({ member }) => nameOfMember(member)).join(' and ');
+  return {
+    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${idle.length > 0 ? 'take part in the cluster' : 'be reached'}`,
+    proof: certain.map(({ text }) => text),
+    steps: [step(askOnHosts(certain))],
+    avoid: 'Do not stop another member meanwhile.',
+  };
+};
