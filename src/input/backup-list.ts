@@ -19,6 +19,7 @@ import {
   type BackupLayout,
   backupOfCompanion,
   isGardenerFolder,
+  isNamedAsBackup,
   isNamedAsTemporary,
   layoutOfCompanion,
   layoutOfFolder,
@@ -324,20 +325,29 @@ function gardenerBackups(
 }
 
 /**
- * Orders files from oldest to newest by their modification times; an unknown time comes last. Files with a time in
- * their names are then ordered by it among themselves, because a copy or an upload gives new times in any order.
+ * Orders files from oldest to newest by their modification times; an unknown time comes last. A copy or an upload gives
+ * new times in any order, so the name from a layout replaces a time that it rules out. Files with a time in their names
+ * are then ordered by it, those with a zone apart from those without one.
  */
 export function inOrderOfTime<T extends Pick<ListedBackup, 'path' | 'modifiedMs'>>(
   backups: readonly T[],
   nowMs: number,
 ): T[] {
-  const timeOf = ({ modifiedMs = nowMs + CLOCK_SKEW_MS }: T): number => modifiedMs;
-  const ordered = backups.toSorted((a, b) => timeOf(a) - timeOf(b));
-  const named = ordered
-    .filter((one) => isNamedByTime(one, nowMs))
-    .sort((a, b) => timeInName(a.path, a.modifiedMs) - timeInName(b.path, b.modifiedMs))
-    .toReversed();
-  return ordered.map((one) => (isNamedByTime(one, nowMs) ? named.pop()! : one));
+  const dated = backups.map((backup) => {
+    const { path, modifiedMs = nowMs + CLOCK_SKEW_MS } = backup;
+    const namedMs = timeInName(path, backup.modifiedMs);
+    const errorMs = isNamedByTime(backup, nowMs) ? zoneErrorOf(path) : undefined;
+    const isCopy = errorMs !== undefined && isNamedAsBackup(path) && modifiedMs >= namedMs + errorMs;
+    return { backup, namedMs, errorMs, timeMs: isCopy ? namedMs : modifiedMs };
+  });
+  const ordered = dated.sort((a, b) => a.timeMs - b.timeMs);
+  const byName = ordered.filter(({ errorMs }) => errorMs !== undefined).sort((a, b) => a.namedMs - b.namedMs);
+  const [zoned, local] = [true, false].map((hasZone) =>
+    byName.filter(({ errorMs }) => (errorMs === 0) === hasZone).toReversed(),
+  );
+  return ordered.map(
+    (one) => (one.errorMs === undefined ? one : (one.errorMs === 0 ? zoned : local)!.pop()!).backup,
+  );
 }
 
 /** A name with a time after the last change of its file comes from a wrong clock. */

@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
+import { inOrderOfTime } from '../../src/input/backup-list.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readFolder } from '../../src/input/folder.ts';
 import { timeInName } from '../../src/input/layouts.ts';
@@ -365,4 +366,16 @@ test('takes no IP address for a time of day', () => {
 test('dates a new copy of a backup of k3s by its name', async (t) => {
   const folder = writeFiles(scratch(t), { 'etcd-snapshot-node1-1772442000': BACKUP });
   assert.equal((await verifyAll([folder])).newest!.modifiedMs, 1_772_442_000_000);
+});
+
+test('orders a local time, a time in UTC and no time by the best evidence for each', () => {
+  const nowMs = Date.parse('2026-03-12T07:00Z');
+  const at = (path: string, ageHours: number) => ({ path, modifiedMs: nowMs - ageHours * 3_600_000 });
+  const files = [
+    at('etcd-snapshot-copied-1772442000', 0),
+    at('snapshot_2026-03-12_130000.db', 3),
+    at('manual.db', 2),
+    at('etcd-20260312T060000Z.db', 1),
+  ];
+  assert.deepEqual(inOrderOfTime(files.toReversed(), nowMs), files);
 });
