@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
+import { findRevisionConflicts } from '../../src/host/doctor/checks/data.ts';
 import { CAUSE_IDS, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { gatherFacts, type HostFacts, type Peer } from '../../src/host/doctor/facts.ts';
 import { findHost } from '../../src/host/find.ts';
@@ -231,6 +232,19 @@ test('names both absent voters if one is down and the other rejects this member'
     causes.map(({ id, proof }) => [id, proof.length]),
     [['no-quorum', 2]],
   );
+});
+
+test('finds different histories by their revisions while the members take writes', async (t) => {
+  const conflictsAt = async (revision: number): Promise<string[]> => {
+    const member = MEMBERS[1]!;
+    const metrics = { ...METRICS, id: 2n, appliedIndex: 12, revision, clientUrl: '' };
+    const peers = [{ url: member.peerUrls[0]!, clusterId: 7n, members: MEMBERS, member, metrics }];
+    const own = { metrics: METRICS, health: { isHealthy: true, alarm: undefined, reason: '' } };
+    return findRevisionConflicts(
+      await factsOf(t, { peers, own, data: { wal: 'used', memberId: 1n, clusterId: 7n } }),
+    );
+  };
+  assert.deepEqual([(await conflictsAt(8)).length, (await conflictsAt(5000)).length], [0, 1]);
 });
 
 test('warns of a peer without a leader, and does not judge one without a client port', async (t) => {

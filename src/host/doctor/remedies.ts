@@ -307,7 +307,9 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const sorted = (items: readonly string[]): string => items.toSorted().join(',');
   if (sorted(settingList(settings, 'initial-cluster')) !== sorted(listed))
     changes.set('initial-cluster', sorted(listed));
-  if (settings.values.has('force-new-cluster')) changes.set('force-new-cluster', undefined);
+  // etcd rejects a discovery together with initial-cluster.
+  for (const flag of ['force-new-cluster', 'discovery', 'discovery-srv', 'discovery-endpoints'] as const)
+    if (settings.values.has(flag)) changes.set(flag, undefined);
 
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   // By default, a cluster admits one learner at a time.

@@ -43,6 +43,8 @@ import {
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const FINDINGS_SHOWN = 2;
+/** Number of writes that a member can apply between two of its metrics. */
+const READING_REVISIONS_MAX = 1000;
 const QUOTA_SHARE_MAX = 0.8;
 /** A run that a signal ends after a longer time was probably stopped on purpose. */
 const SHORT_RUN_MS = 10 * 60_000;
@@ -69,7 +71,10 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
     return damage.length > 0 || verify.verdict === 'CHANGED WHILE READ'
       ? notChecked(damage[0]?.message ?? 'the files have changed during the check')
       : undefined;
+  // etcd passes over a damaged raft snapshot that it does not need.
+  const canStart = verify.starts.some(({ obstacle }) => obstacle === undefined);
   const found = damage
+    .filter(({ where }) => !canStart || !where.file?.endsWith('.snap'))
     .filter((finding) => (affectedBy(finding) === 'wal') === (part === 'WAL'))
     .filter(({ where }) => !facts.strayEntry || where.file !== facts.strayEntry.path);
   if (found.length === 0) return undefined;
@@ -224,11 +229,18 @@ export function findRevisionConflicts(facts: HostFacts): string[] {
       return [`this member is at revision ${revision}, and the others only at ${reached}`];
   }
   if (!own || own.appliedIndex === 0) return [];
-  return (cluster?.peers ?? []).flatMap(({ member, metrics }) =>
-    metrics?.appliedIndex === own.appliedIndex && metrics.revision !== own.revision
-      ? `after entry ${own.appliedIndex}, this member is at revision ${own.revision}, and ${nameOfMember(member!)} at ${metrics.revision}`
-      : [],
-  );
+  return (cluster?.peers ?? []).flatMap(({ member, metrics }) => {
+    if (!metrics?.appliedIndex) return [];
+    const name = nameOfMember(member!);
+    const entryCount = Math.abs(metrics.appliedIndex - own.appliedIndex);
+    const revisionCount = Math.abs(metrics.revision - own.revision);
+    // An entry adds at most one revision. The text has no numbers, so that two readings of a busy cluster agree.
+    if (revisionCount > entryCount + READING_REVISIONS_MAX)
+      return `the revisions of this member and ${name} differ by far more than their applied entries`;
+    return entryCount === 0 && revisionCount > 0
+      ? `after entry ${own.appliedIndex}, this member is at revision ${own.revision}, and ${name} at ${metrics.revision}`
+      : [];
+  });
 }
 
 /** Returns the names of the members that have answered only on their peer ports, or an empty text. */
