@@ -1,5 +1,5 @@
 /** Selects the database or member directory in an archive, by file names and first bytes. */
-import { basename, dirname, join } from 'node:path/posix';
+import { basename, dirname, join, relative } from 'node:path/posix';
 import { containerOfStart } from '../format/archive/container.ts';
 import { nameWithin } from '../format/archive/reader.ts';
 import {
@@ -16,6 +16,7 @@ import {
   isNamedAsBackup,
   layoutOfCompanion,
   layoutOfFolder,
+  mayBeKubespray,
   parseGardenerName,
   reasonToSkip,
 } from './layouts.ts';
@@ -35,6 +36,8 @@ export interface Selector {
 export class Contents {
   /** Whether a manifest says that the database was bundled without its member. */
   isBareDatabase = false;
+  /** The folder of a member and a backup, if they are the only databases and that member may be Kubespray's v2 backup. */
+  openFolder: string | undefined;
   /** Paths that select files. Empty if all files are wanted. */
   readonly #wanted: readonly string[];
   readonly #found = new Map<string, Meaning>();
@@ -149,13 +152,25 @@ export class Contents {
     this.#set(name, 'database');
   }
 
+  /** Decides whether the member in {@link openFolder} is a database. */
+  closeFolder({ isMember }: { isMember: boolean }): void {
+    if (!isMember) this.#set(this.openFolder!, 'other');
+    this.openFolder = undefined;
+  }
+
   #namesOf(meaning: Meaning): string[] {
     return [...this.#found].filter(([, one]) => one === meaning).map(([name]) => name);
   }
 
   #set(path: string, meaning: Meaning): void {
-    this.#databaseCount += Number(meaning === 'database') - Number(this.#found.get(path) === 'database');
+    const change = Number(meaning === 'database') - Number(this.#found.get(path) === 'database');
+    this.#databaseCount += change;
     this.#found.set(path, meaning);
+    if (change === 0) return;
+    const pair = this.#databaseCount === 2 ? this.#namesOf('database') : [];
+    this.openFolder = pair.find((folder) =>
+      pair.some((other) => mayBeKubespray([MEMBER_DIRECTORY, relative(folder, other)])),
+    );
   }
 
   /**
@@ -223,7 +238,7 @@ export class Contents {
 
   /** Whether the archive has more than one database. */
   get isAmbiguous(): boolean {
-    return this.#databaseCount > 1;
+    return this.#databaseCount > 1 && this.openFolder === undefined;
   }
 }
 

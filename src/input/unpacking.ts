@@ -27,6 +27,7 @@ import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
 import { HEAD_SIZE } from './file-type.ts';
 import { childOf } from './folder-entry.ts';
+import { readFolder } from './folder.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { isNamedAsBackup, parseGardenerName } from './layouts.ts';
 import { checkBundle } from './manifest-check.ts';
@@ -128,6 +129,8 @@ async function unpackSelection(
   } catch (error) {
     keep(error);
   }
+  if (contents.openFolder !== undefined)
+    contents.closeFolder(await readFolder(join(directory, contents.openFolder), context));
   for (const name of contents.otherArchives)
     if (await mayHoldDatabase(join(directory, name), { limits, usage, disk, signal, identities }))
       contents.addDatabase(name);
@@ -252,7 +255,11 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
   if (only !== undefined && choices.length === 1) return only;
   const where = { file: path };
   if (choices.length > 1) {
-    const selectors = choices.flatMap((choice) => contents.selectorOf(choice) ?? []);
+    const isMember = (name: string): number => Number(basename(name) === MEMBER_DIRECTORY);
+    // The member beside a backup of Kubespray has no keys, so it must not be the first suggestion.
+    const selectors = choices
+      .flatMap((choice) => contents.selectorOf(choice) ?? [])
+      .sort((a, b) => isMember(a) - isMember(b));
     const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(childOf(address, name)));
     const rest = selectors.length - names.length;
     const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync, utimesSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -150,6 +151,19 @@ for (const name of ['young', 'old']) {
     assert.equal((await verifyAll([join(folder, 'member')])).counts.unchecked, 1);
   });
 }
+
+test('reads the archive of one folder of Kubespray, but not that of a member with a backup', async (t) => {
+  const member = writeFiles(scratch(t), { 'snapshot.db': BACKUP });
+  plantMember(member);
+  const statusOf = (folder: string): ReturnType<typeof snapshotStatus> => {
+    const archive = join(scratch(t), 'a.tar');
+    execFileSync('tar', ['cf', archive, '-C', folder, '.']);
+    return snapshotStatus(archive, context);
+  };
+  for (const name of ['young', 'old'])
+    assert.equal((await statusOf(unpacked('wrappers/kubespray.tar.gz', name))).revision, 31);
+  await assert.rejects(statusOf(member), { code: 'kind.several' });
+});
 
 test('takes a data directory with a snapshot.db for a member', async (t) => {
   const folder = writeFiles(scratch(t), { 'snapshot.db': BACKUP });
