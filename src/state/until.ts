@@ -155,7 +155,7 @@ async function beforeDelete(
     throw notFound(
       `cannot find a deletion of key ${showBytes(key)}${since}`,
       since
-        ? 'pass the whole key; for an earlier deletion, run etcdkit recover on an older backup and the data directory'
+        ? 'pass the whole key; for an earlier deletion, run etcdkit recover on an older backup with its WAL or deltas'
         : 'pass the whole key; etcdkit kv events lists the deletions',
     );
   }

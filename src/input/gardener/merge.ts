@@ -257,11 +257,12 @@ class Merge {
     const applied = `applied ${isAtEnd ? `${plural(revision - baseRevision, 'revision')} from ` : ''}deltas to ${file.name}`;
     const schema = schemaOfView(rows, file.path, () => {});
     const inherited = originOf(schema, baseRevision);
+    const doubts = isReplayed ? [DELTA_DOUBT, REPLAY_DOUBT] : [DELTA_DOUBT];
     const origin = {
       command: 'delta replay',
       isPastIndex: true,
       changes: [...losses, ...(inherited?.changes ?? []), applied, ...changes],
-      doubt: [inherited?.doubt ?? [], DELTA_DOUBT, isReplayed ? REPLAY_DOUBT : []].flat().join('; '),
+      doubt: [...new Set([...(inherited?.doubt?.split('; ') ?? []), ...doubts])].join('; '),
       isLossy: losses.length > 0 || inherited?.isLossy,
     };
     // etcd 3.4 stores its first consistent index with its first key.
