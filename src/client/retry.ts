@@ -33,13 +33,7 @@ export const REPEATABLE: ReadonlySet<MethodName> = new Set<MethodName>([
 const PERSISTENT: ReadonlySet<MethodName> = new Set<MethodName>(['Watch', 'LeaseKeepAlive']);
 
 /** Methods that a member answers by itself. */
-const LOCAL: ReadonlySet<MethodName> = new Set<MethodName>([
-  'Status',
-  'Hash',
-  'HashKV',
-  'Defragment',
-  'LeaseLeases',
-]);
+const LOCAL: ReadonlySet<MethodName> = new Set<MethodName>(['Status', 'Hash', 'HashKV', 'Defragment']);
 
 /** Returns whether a member without a leader would let a unary request wait. */
 export function needsLeader(method: MethodName, request: unknown): boolean {
