@@ -11,31 +11,60 @@ import { readUnitCommand } from './unit.ts';
 export const RANCHER_UNITS = { k3s: 'k3s', rke2: 'rke2-server' } as const;
 export type RancherKind = keyof typeof RANCHER_UNITS;
 
+/** The short flag of each setting, and the end of the name of its variable. */
+const SETTINGS = {
+  'data-dir': { letter: 'd' },
+  server: { letter: 's' },
+  token: { letter: 't', variable: 'TOKEN' },
+  'token-file': { variable: 'TOKEN_FILE' },
+} as const;
+
 /** A setting of k3s or RKE2, and the file on this machine that has it. */
 interface RancherSetting {
   text: string;
   source: string;
+  /** Whether only the unit has it, so that a command in a shell does not get it. */
+  isOfUnit: boolean;
 }
 
-/** Returns a setting from the flags of the unit, or else from the last configuration file that has it. */
+/** Returns whether the host has the unit of a server. It need not have run yet. */
+export const hasRancherUnit = (root: Root, kind: RancherKind): boolean =>
+  readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`)?.words.includes('server') ?? false;
+
+/** Returns a setting from the flags of the unit, the last configuration file that has it, or else the variables of the unit. */
 export function readRancherSetting(
   root: Root,
   kind: RancherKind,
-  flags: readonly [name: string, letter: string],
+  name: keyof typeof SETTINGS,
 ): RancherSetting | undefined {
-  const [name, letter] = flags;
+  const { letter, variable }: { letter?: string; variable?: string } = SETTINGS[name];
   const unit = readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`);
   const words = unit?.words.flatMap((word) => (word.startsWith('-') ? word.split(/=(.*)/s, 2) : word)) ?? [];
   const at = words.findLastIndex((word) => word === `--${name}` || word === `-${letter}`);
   const given = at < 0 ? undefined : words[at + 1];
-  if (given) return { text: given, source: unit!.source };
+  if (given) {
+    const expand = (_: string, key: string): string => unit!.readVariables().environment[key] ?? '';
+    return { text: given.replaceAll(/\$\{?(\w+)\}?/g, expand), source: unit!.source, isOfUnit: true };
+  }
   const config = `/etc/rancher/${kind}/config.yaml`;
   const dropIns = root.list(`${config}.d`).filter((file) => /\.ya?ml$/.test(file));
   const found = [config, ...dropIns.map((file) => `${config}.d/${file}`)].flatMap((path) => {
     const text = valueIn(root.read(path), name);
-    return text ? { text, source: root.resolve(path) } : [];
+    return text ? { text, source: root.resolve(path), isOfUnit: false } : [];
   });
-  return found.at(-1);
+  if (found.length > 0 || !unit || !variable) return found.at(-1);
+  const { environment, sources } = unit.readVariables();
+  const key = `${kind.toUpperCase()}_${variable}`;
+  const text = environment[key];
+  return text ? { text, source: sources.get(key) ?? unit.source, isOfUnit: true } : undefined;
+}
+
+/** Returns the token with which the service starts, unless it only uses the one that it has stored. */
+export function readRancherToken(root: Root, kind: RancherKind): RancherSetting | undefined {
+  const file = readRancherSetting(root, kind, 'token-file');
+  return file
+    ? { ...file, text: root.read(file.text) ?? '', source: root.resolve(file.text) }
+    : readRancherSetting(root, kind, 'token');
 }
 
 /** Returns undefined for an invalid file, because the error of the parser would quote it. */
@@ -51,7 +80,7 @@ function valueIn(config: string | undefined, name: string): string | undefined {
 
 /** Returns the path on the host of the directory with the data and the certificates. */
 export function rancherServerDirectory(root: Root, kind: RancherKind): string {
-  const dataDir = readRancherSetting(root, kind, ['data-dir', 'd'])?.text ?? `/var/lib/rancher/${kind}`;
+  const dataDir = readRancherSetting(root, kind, 'data-dir')?.text ?? `/var/lib/rancher/${kind}`;
   return posix.resolve('/', dataDir, 'server');
 }
 

@@ -48,11 +48,54 @@ export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
   return hosts.filter((host, at) => hosts.findIndex((other) => idOf(other) === idOf(host)) === at);
 }
 
-/** Returns the words of the command of a unit, and the path of its file. Returns undefined if it has no command. */
-export function readUnitCommand(root: Root, name: string): { source: string; words: string[] } | undefined {
+interface UnitCommand {
+  /** Path of the unit file. */
+  source: string;
+  words: string[];
+  /** Reads the variables, whose files may need more permissions than the unit. */
+  readVariables(): Pick<UnitVariables, 'environment' | 'sources'>;
+}
+
+/** Returns undefined if the unit does not exist or has no command. */
+export function readUnitCommand(root: Root, name: string): UnitCommand | undefined {
   const paths = filesOf(root, name);
-  const words = wordsOf(directivesOf(root, name, paths).get('ExecStart')?.at(-1) ?? '');
-  return words.length === 0 ? undefined : { source: paths[0]!, words };
+  const directives = directivesOf(root, name, paths);
+  const words = wordsOf(directives.get('ExecStart')?.at(-1) ?? '');
+  if (words.length === 0) return undefined;
+  return { source: paths[0]!, words, readVariables: () => variablesOf(root, directives) };
+}
+
+interface UnitVariables {
+  environment: Record<string, string>;
+  /** The environment file of each variable that comes from one. */
+  sources: Map<string, string>;
+  /** The environment files that exist. */
+  paths: string[];
+  errors: string[];
+}
+
+function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): UnitVariables {
+  const [stateDirectory] = wordsOf(directives.get('StateDirectory')?.at(-1) ?? '');
+  const environment = Object.fromEntries([
+    ...(stateDirectory === undefined ? [] : [['STATE_DIRECTORY', `/var/lib/${stateDirectory}`]]),
+    ...(directives.get('Environment') ?? []).flatMap(wordsOf).map((word) => word.split(/=(.*)/s, 2)),
+  ]) as Record<string, string>;
+  const found: UnitVariables = { environment, sources: new Map(), paths: [], errors: [] };
+  for (const listed of (directives.get('EnvironmentFile') ?? []).flatMap((one) => expandGlob(root, one))) {
+    const path = root.resolve(listed.replace(/^-/, ''));
+    const text = root.read(path);
+    if (text !== undefined) found.paths.push(path);
+    else if (!listed.startsWith('-')) found.errors.push(`the EnvironmentFile ${path} is missing`);
+    for (const [, key, value] of (text ?? '').matchAll(ASSIGNMENT)) {
+      environment[key!] = valueOf(value!);
+      found.sources.set(key!, path);
+    }
+  }
+  for (const word of (directives.get('UnsetEnvironment') ?? []).flatMap(wordsOf)) {
+    const [key = '', value = environment[key]] = word.split(/=(.*)/s, 2);
+    if (environment[key] === value) delete environment[key];
+  }
+  return found;
 }
 
 /** Returns the program through which `etcd.service` starts etcd, such as docker, if that unit exists. */
@@ -77,26 +120,12 @@ function readUnit(root: Root, name: string): Host | undefined {
       (whole, id: string) => credentials.get(id) ?? whole,
     );
   const [stateDirectory] = wordsOf(last('StateDirectory') ?? '');
-  const environment = Object.fromEntries([
-    ...(stateDirectory === undefined ? [] : [['STATE_DIRECTORY', `/var/lib/${stateDirectory}`]]),
-    ...(directives.get('Environment') ?? [])
-      .map(withCredentials)
-      .flatMap(wordsOf)
-      .map((word) => word.split(/=(.*)/s, 2)),
-  ]) as Record<string, string>;
-  const errors: string[] = [];
-  const files: Service['files'] = paths.map((path) => ({ path, stoppedPath: path, form: 'unit' }));
-  for (const listed of (directives.get('EnvironmentFile') ?? []).flatMap((one) => expandGlob(root, one))) {
-    const path = root.resolve(listed.replace(/^-/, ''));
-    const text = root.read(path);
-    if (text === undefined && !listed.startsWith('-')) errors.push(`the EnvironmentFile ${path} is missing`);
-    if (text !== undefined) files.push({ path, stoppedPath: path, form: 'variables' });
-    for (const [, key, value] of (text ?? '').matchAll(ASSIGNMENT)) environment[key!] = valueOf(value!);
-  }
-  for (const word of (directives.get('UnsetEnvironment') ?? []).flatMap(wordsOf)) {
-    const [key = '', value = environment[key]] = word.split(/=(.*)/s, 2);
-    if (environment[key] === value) delete environment[key];
-  }
+  directives.set('Environment', (directives.get('Environment') ?? []).map(withCredentials));
+  const { environment, errors, paths: variablePaths } = variablesOf(root, directives);
+  const files: Service['files'] = [
+    ...paths.map((path) => ({ path, stoppedPath: path, form: 'unit' as const })),
+    ...variablePaths.map((path) => ({ path, stoppedPath: path, form: 'variables' as const })),
+  ];
   const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
   const [program, ...args] = command;
   if (program === undefined || !startsMember(args)) return undefined;

@@ -9,12 +9,13 @@ import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
+import { CorruptError, type HintStep, RefusedError, ToolError } from '../../errors.ts';
 import {
   RANCHER_UNITS,
   type RancherKind,
   rancherServerDirectory,
   readRancherSetting,
+  readRancherToken,
 } from '../../host/readers/rancher.ts';
 import type { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
@@ -77,15 +78,15 @@ export async function planHandover(
     }
     return found;
   });
-  const source = assertToken(path, hashes, options);
+  const { source, flag, steps: tokenSteps } = planToken(path, hashes, options);
   const unit = RANCHER_UNITS[kind];
   const server = rancherServerDirectory(root, kind);
   const directory = pathArgument(root.resolve(`${server}/db`));
   // The flags of the unit do not apply to a command in a shell.
-  const isMoved = readRancherSetting(root, kind, ['data-dir', 'd']) !== undefined;
+  const isMoved = readRancherSetting(root, kind, 'data-dir') !== undefined;
   const dataFlag = isMoved ? ` --data-dir=${pathArgument(dirname(server))}` : '';
-  const joins = readRancherSetting(root, kind, ['server', 's']);
-  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${dataFlag}`;
+  const joins = readRancherSetting(root, kind, 'server');
+  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${dataFlag}${flag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(
@@ -101,6 +102,7 @@ export async function planHandover(
               },
             ]
           : []),
+        ...tokenSteps,
         { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
         { text: 'restore on this server', command: reset },
         { text: 'start this server', command: `systemctl start ${unit}` },
@@ -113,40 +115,46 @@ export async function planHandover(
   );
 }
 
-/** Returns the place of the token that the server would use. The key of the bootstrap data is named after its hash. */
-function assertToken(
+/**
+ * Checks the token, and returns its place and how the reset gets it. The service must have the right token too, because
+ * it starts after the reset. The key of the bootstrap data is named after the hash of the token.
+ */
+function planToken(
   path: string,
   hashes: readonly string[],
   { kind, root, environment }: HandoverOptions,
-): string {
+): { source: string; flag: string; steps: HintStep[] } {
   if (hashes.length === 0)
     throw new RefusedError(
       'restore.token',
       `${path} is not a backup of ${kind}: it has no key ${BOOTSTRAP_PREFIX}…`,
       { hint: 'for a directory to inspect, pass --data-dir' },
     );
+  const fits = (token = ''): boolean => {
+    const password = token.trim().replace(/^K10[\da-f]*::[^:]*:/, '');
+    return hashes.includes(createHash('sha256').update(password).digest('hex').slice(0, HASH_DIGITS));
+  };
   const variable = `${kind.toUpperCase()}_TOKEN`;
   const file = `${rancherServerDirectory(root, kind)}/token`;
-  const configured = readRancherSetting(root, kind, ['token', 't']);
-  const places = [
-    [variable, environment[variable]],
-    [configured?.source, configured?.text],
-    [root.resolve(file), root.read(file)],
-  ] as const;
-  const [source, token] = places.find(([, text]) => text?.trim()) ?? [];
-  const hint = `export ${variable} with the token of the cluster that made the backup; the environment file of the unit may have it`;
-  if (source === undefined)
-    throw new RefusedError(
-      'restore.token',
-      `this host has no token in ${root.resolve(file)}, and the backup is useless without it`,
-      { hint },
-    );
-  const password = token!.trim().replace(/^K10[\da-f]*::[^:]*:/, '');
-  if (hashes.includes(createHash('sha256').update(password).digest('hex').slice(0, HASH_DIGITS)))
-    return source;
-  throw new RefusedError(
-    'restore.token',
-    `the token in ${source} does not fit ${path}, so ${kind} could not decrypt its certificates`,
-    { hint },
-  );
+  const configured = readRancherToken(root, kind);
+  const exported = { source: variable, text: environment[variable] };
+  const inShell = exported.text?.trim() ? exported : { source: root.resolve(file), text: root.read(file) };
+  const { source, text } = configured ?? inShell;
+  if (!fits(text)) {
+    const problem = text?.trim()
+      ? `the token in ${source} does not fit ${path}, so ${kind} could not decrypt its certificates`
+      : `this host has no token in ${source}, and the backup is useless without it`;
+    const place = configured ? `write it to ${source}` : `export it as ${variable}`;
+    throw new RefusedError('restore.token', problem, {
+      hint: `get the token of the cluster that made the backup, and ${place}`,
+    });
+  }
+  const isMissing = configured?.isOfUnit === true && !fits(inShell.text);
+  const enter = {
+    text: `enter the token from ${source}, which applies only to the unit`,
+    command: `read -rs ${variable}`,
+  };
+  // sudo drops the variable, but keeps a flag.
+  const needsFlag = isMissing || (inShell === exported && configured?.isOfUnit !== false);
+  return { source, flag: needsFlag ? ` --token="$${variable}"` : '', steps: isMissing ? [enter] : [] };
 }

@@ -5,7 +5,12 @@ import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
 import { ToolError } from '../../errors.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath } from '../../host/host.ts';
-import { RANCHER_UNITS, type RancherKind, rancherServerDirectory } from '../../host/readers/rancher.ts';
+import {
+  hasRancherUnit,
+  RANCHER_UNITS,
+  type RancherKind,
+  rancherServerDirectory,
+} from '../../host/readers/rancher.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
 import type { HandoverOptions } from './handover.ts';
@@ -38,7 +43,7 @@ export async function prepareHost(
       ...hosts.filter((host) => host.kind === kind).map((host) => realPathOf(join(host.source, '../../..'))),
     ].some((server) => `${realPathOf(directory)}/`.includes(`${server}/db/`));
   const isInstalled = (kind: RancherKind): boolean =>
-    hosts.length === 1 ? hosts[0]!.kind === kind : hosts.length === 0 && hasServerDirectory(root, kind);
+    hosts.length === 1 ? hosts[0]!.kind === kind : hosts.length === 0 && hasServer(root, kind);
   const kind =
     kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
   if (kind !== undefined) {
@@ -54,9 +59,11 @@ export async function prepareHost(
   return isUsable ? serviceOf(host!) : undefined;
 }
 
-function hasServerDirectory(root: Root, kind: RancherKind): boolean {
+function hasServer(root: Root, kind: RancherKind): boolean {
   try {
-    return root.list(`${rancherServerDirectory(root, kind)}/..`).includes('server');
+    return (
+      hasRancherUnit(root, kind) || root.list(`${rancherServerDirectory(root, kind)}/..`).includes('server')
+    );
   } catch (error) {
     if (error instanceof ToolError) return isDirectory(root.resolve(`/var/lib/rancher/${kind}/server`));
     throw error;

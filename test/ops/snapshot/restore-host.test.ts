@@ -18,9 +18,17 @@ interface Case {
   backup?: Uint8Array;
   target?: (server: string) => RestoreTarget;
   environment?: Record<string, string>;
+  /** The files of a host on which the server has never run. */
+  files?: Record<string, string>;
 }
 
 for (const kind of ['k3s', 'rke2']) {
+  const variable = `${kind.toUpperCase()}_TOKEN`;
+  const config = `etc/rancher/${kind}/config.yaml`;
+  const unit = (flags = ''): Record<string, string> => ({
+    [`etc/systemd/system/${kind === 'k3s' ? kind : 'rke2-server'}.service`]: `[Service]\nEnvironmentFile=-/env\nExecStart=/bin/${kind} server ${flags}`,
+  });
+
   async function outcomeOf(t: TestContext, given: Case): Promise<string> {
     const server = `var/lib/rancher/${kind}/server`;
     const {
@@ -29,8 +37,7 @@ for (const kind of ['k3s', 'rke2']) {
       environment = {},
     } = given;
     const root = hostTree(t, {
-      [`${server}/db/etcd/config`]: 'name: a',
-      [`${server}/token`]: token,
+      ...(given.files ?? { [`${server}/db/etcd/config`]: 'name: a', [`${server}/token`]: token }),
       'b.db': backup,
     });
     const target = given.target?.(join(root, server)) ?? { allMembers: 'out' };
@@ -39,7 +46,13 @@ for (const kind of ['k3s', 'rke2']) {
       (error: unknown) => {
         assert.ok(error instanceof ToolError);
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
-        return `${error.code}${error.hint?.includes(`${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db`) ? ' with reset' : ''}`;
+        const parts = {
+          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db`,
+          ', flag': `--token="$${variable}"`,
+          ', prompt': `read -rs ${variable}`,
+        };
+        const shown = Object.entries(parts).filter(([, text]) => error.hint?.includes(text));
+        return error.code + shown.map(([name]) => name).join('');
       },
     );
   }
@@ -56,8 +69,25 @@ for (const kind of ['k3s', 'rke2']) {
     ['no token', { token: '' }, 'restore.token'],
     [
       'the right token in a variable',
-      { token: 'hunter3', environment: { [`${kind.toUpperCase()}_TOKEN`]: PASSWORD } },
+      { token: 'hunter3', environment: { [variable]: PASSWORD } },
+      'restore.handover with reset, flag',
+    ],
+    ['a new host without a token', { files: unit() }, 'restore.token'],
+    ['the token in a flag', { files: unit(`-t ${PASSWORD}`) }, 'restore.handover with reset, flag, prompt'],
+    [
+      'the token in the environment file',
+      { files: { ...unit(), env: `${variable}='${PASSWORD}'` } },
+      'restore.handover with reset, flag, prompt',
+    ],
+    [
+      'the token in a file that the configuration names',
+      { files: { ...unit(), [config]: 'token-file: /secret', secret: PASSWORD } },
       'restore.handover with reset',
+    ],
+    [
+      'the right token in a variable, and another for the service',
+      { files: { ...unit(), [config]: 'token: hunter3' }, environment: { [variable]: PASSWORD } },
+      'restore.token',
     ],
     ['the backup of another program', { backup: backupWith('key') }, 'restore.token'],
     ['a damaged backup', { backup: backupWith(`/bootstrap/${HASH}`).fill(1, -4) }, 'backup.digest'],
