@@ -235,6 +235,9 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const known = [
     ...(checked?.damageCount === 0 ? ['its database and its WAL pass the full check'] : []),
     ...(data.wal === 'absent' ? ['it has no WAL'] : []),
+    ...facts.siblingMembers.map(
+      ({ dataDir }) => `${dataDir} has later data, but the settings do not name it`,
+    ),
   ];
   const isKnown = machine !== undefined && data.accessError === undefined;
   // A member that no leader has written to, and that knows no peer, may be a wiped first node.

@@ -185,6 +185,26 @@ test('tells an isolated member from a lost quorum, and from a stalled check', as
   assert.deepEqual(await causesWith({ wasStalled: true, own: { peer: { url: '', members: MEMBERS } } }), []);
 });
 
+test('names a program that is too old for the cluster before it replaces a member', async (t) => {
+  const causesWith = async (clusterVersion: string): Promise<string[]> => {
+    const wiped = {
+      data: { wal: 'absent' },
+      version: { major: 3, minor: 5 },
+      isRunning: false,
+      own: {},
+    } as const;
+    const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, clusterVersion }), {
+      ...wiped,
+      hasLeader: false,
+    });
+    return causes.map(({ id }) => id);
+  };
+  assert.deepEqual(
+    [await causesWith('3.6.0'), await causesWith('3.5.0')],
+    [['binary-too-old'], ['data-wiped']],
+  );
+});
+
 test('names the certificates of peers that answer, and not the network', async (t) => {
   const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, distrust: 'CERT_HAS_EXPIRED' }), {
     hasLeader: false,

@@ -169,6 +169,8 @@ export interface PeerAnswer {
   certificate?: X509Certificate | undefined;
   clusterId?: bigint | undefined;
   members?: Member[];
+  /** The version on which its cluster has agreed, such as `3.6.0`. */
+  clusterVersion?: string | undefined;
   /** The least time by which its clock is ahead of this one, or behind it if negative. */
   skewMs?: number | undefined;
 }
@@ -181,7 +183,11 @@ export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAns
       ? undefined
       : Math.max(0, timeMs - Date.now()) || Math.min(0, timeMs - sentMs);
   });
-  const [{ answer, failure }, skewMs] = await Promise.all([ask(url, { path: '/members' }, access), clock]);
+  const [{ answer, failure }, versions, skewMs] = await Promise.all([
+    ask(url, { path: '/members' }, access),
+    ask(url, { path: '/version' }, access),
+    clock,
+  ]);
   if (!answer) return { url, failure };
   const [members, clusterId] = [membersIn(answer.body), parseId(answer.clusterId ?? '')];
   if (members && clusterId !== undefined)
@@ -192,6 +198,7 @@ export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAns
       certificate: answer.certificate,
       clusterId,
       members,
+      clusterVersion: /"etcdcluster":\s*"(\d+\.\d+\.\d+)"/.exec(versions.answer?.body ?? '')?.[1],
       skewMs,
     };
   return {

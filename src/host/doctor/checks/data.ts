@@ -92,9 +92,11 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
       ...repairSteps(facts),
     ],
     avoid:
-      part === 'WAL'
-        ? 'Do not delete wal/: etcd could then found a second cluster.'
-        : 'Do not delete single files of the member: it would start with a part of the data.',
+      part === 'database'
+        ? 'Do not delete single files of the member: it would start with a part of the data.'
+        : facts.data.wal === 'absent'
+          ? 'Do not start etcd without its WAL: it could found a second cluster.'
+          : 'Do not delete wal/: etcd could then found a second cluster.',
   };
 }
 

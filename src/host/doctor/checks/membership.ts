@@ -207,15 +207,20 @@ export const checkWipedData: HostCheck = (facts) => {
       ],
       avoid: 'Do not delete that directory.',
     };
+  const isRestored = data.wal === 'unused' && !data.isBootstrapped && (data.revision ?? 0) > 1;
   return {
-    summary: 'the data of this member is missing',
+    summary: isRestored
+      ? 'this member was restored alone, so it lacks the entries of its cluster'
+      : 'the data of this member is missing',
     proof: [
       `${hostWalDirOf(host)} has no ${data.wal === 'absent' ? 'WAL' : 'entry from a leader'}`,
       `${namesOf(cluster)} ${cluster.peers.length > 1 ? 'know' : 'knows'} ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
     ],
     steps: [
       step(
-        `If the data lies elsewhere than in ${dataDirOf(host)}, or on a disk that is not mounted, correct that instead.`,
+        isRestored
+          ? 'If all members are to be restored, stop the others and follow docs/recovery/all-members-gone.md instead.'
+          : `If the data lies elsewhere than in ${dataDirOf(host)}, or on a disk that is not mounted, correct that instead.`,
       ),
       ...replaceSteps(facts, cluster),
     ],

@@ -5,6 +5,7 @@ import { recoverCommand } from '../../../check/advice.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { dataDirOf, settingPath } from '../../host.ts';
 import {
+  type Absentee,
   absenteesOf,
   hasStarted,
   knownMembersOf,
@@ -13,6 +14,7 @@ import {
   ownIdOf,
   quorumOf,
 } from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
 import { restoreStep, step, stopSteps } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
@@ -23,13 +25,29 @@ function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
   return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${names.join(' and ')}.`;
 }
 
-export const checkUntrustedPeers: HostCheck = (facts) => {
+interface LostQuorum {
+  voterCount: number;
+  absent: Absentee[];
+  /** Number of absent voters that must return. */
+  lackingCount: number;
+}
+
+/** Returns undefined if this member serves, or has a quorum without the absent voters that `counts` selects. */
+function findLostQuorum(facts: HostFacts, counts = (_: Absentee): boolean => true): LostQuorum | undefined {
   const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
-  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
-  const untrusted = absent.filter(({ isUntrusted }) => isUntrusted);
+  const absent = absenteesOf(facts).filter((one) => !one.member.isLearner && counts(one));
   const lackingCount = quorumOf(voters) - (voters.length - absent.length);
-  if (lackingCount <= 0 || untrusted.length < lackingCount || facts.own.health?.isHealthy) return undefined;
-  if (voters.length === 0) return undefined;
+  const isLost = voters.length > 0 && lackingCount > 0 && !facts.own.health?.isHealthy;
+  return isLost ? { voterCount: voters.length, absent, lackingCount } : undefined;
+}
+
+const isLed = ({ ledMembers }: HostFacts, { member }: Absentee): boolean =>
+  ledMembers.some(({ id }) => id === member.id);
+
+export const checkUntrustedPeers: HostCheck = (facts) => {
+  const lost = findLostQuorum(facts);
+  const untrusted = lost?.absent.filter(({ isUntrusted }) => isUntrusted) ?? [];
+  if (!lost || untrusted.length < lost.lackingCount) return undefined;
   return {
     summary: 'this member has no quorum, because it rejects the certificates of other members',
     proof: untrusted.map(({ text }) => text),
@@ -40,14 +58,8 @@ export const checkUntrustedPeers: HostCheck = (facts) => {
 };
 
 export const checkIsolation: HostCheck = (facts) => {
-  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
-  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
-  const led = absent.filter(
-    ({ member, isUntrusted }) => !isUntrusted && facts.ledMembers.some(({ id }) => id === member.id),
-  );
-  if (led.length === 0 || voters.length - absent.length >= quorumOf(voters) || facts.own.health?.isHealthy)
-    return undefined;
-  if (facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
+  const led = findLostQuorum(facts)?.absent.filter((one) => !one.isUntrusted && isLed(facts, one)) ?? [];
+  if (led.length === 0 || facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
   return {
     summary: 'this member cannot reach the peer ports of the others, which have a leader',
     proof: led.map(({ text }) => `${text}, but its client port reports a leader`),
@@ -59,15 +71,13 @@ export const checkIsolation: HostCheck = (facts) => {
 
 export const checkQuorum: HostCheck = (facts) => {
   if (!facts.machine) return withoutMachine(facts);
-  const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
-  const absent = absenteesOf(facts).filter(({ member, isCertain }) => isCertain && !member.isLearner);
-  if (voters.length - absent.length >= quorumOf(voters) || voters.length === 0 || facts.own.health?.isHealthy)
-    return undefined;
+  const lost = findLostQuorum(facts, ({ isCertain }) => isCertain);
+  if (!lost) return undefined;
+  const { absent, voterCount, lackingCount } = lost;
   if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
     return notChecked('this host was too busy to wait for the answers; raise --timeout');
-  if (absent.some(({ member }) => facts.ledMembers.some(({ id }) => id === member.id))) return undefined;
-  const untrustedCount = absent.filter(({ isUntrusted }) => isUntrusted).length;
-  if (voters.length - absent.length + untrustedCount >= quorumOf(voters)) return undefined;
+  if (absent.some((one) => isLed(facts, one))) return undefined;
+  if (absent.filter(({ isUntrusted }) => isUntrusted).length >= lackingCount) return undefined;
   const remaining = knownMembersOf(facts).filter(
     (one) =>
       (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
@@ -94,7 +104,7 @@ export const checkQuorum: HostCheck = (facts) => {
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ];
   return {
-    summary: `the cluster has no quorum: ${absent.length} of ${plural(voters.length, 'voter')} do not take part`,
+    summary: `the cluster has no quorum: ${absent.length} of ${plural(voterCount, 'voter')} do not take part`,
     proof: absent.map(({ text }) => text),
     steps: [
       step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),

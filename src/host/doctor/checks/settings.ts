@@ -10,7 +10,7 @@ import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.t
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
-import { knownMembersOf } from '../cluster.ts';
+import { clustersOf, knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
@@ -116,28 +116,32 @@ export const checkVersion: HostCheck = (facts) => {
   const { version, data, host } = facts;
   const { storageVersion, clusterVersion, downgrade } = data.schema ?? {};
   if (!version) return facts.isRunning ? undefined : notChecked('the version of etcd is unknown');
+  // A member without data must join the cluster that answers.
+  const joined =
+    data.wal === 'used' ? undefined : (clustersOf(facts).find(({ own }) => own) ?? clustersOf(facts)[0]);
   const marks = {
-    'storage version': storageVersion,
-    'cluster version': downgrade?.isEnabled ? downgrade.targetVersion : clusterVersion,
+    [`the storage version in ${dataDirOf(host)}`]: storageVersion,
+    [`the cluster version in ${dataDirOf(host)}`]: downgrade?.isEnabled
+      ? downgrade.targetVersion
+      : clusterVersion,
+    'the version of the other members': joined?.peers[0]!.clusterVersion,
   };
   const newer = Object.entries(marks).find(([, mark]) => mark !== undefined && isNewer(mark, version));
   if (!newer) return undefined;
   const known = knownVersion(formatMinor(version));
   const needed = newer[1]!.replace(/\.\d+$/, '');
   return {
-    summary: `etcd ${formatMinor(version)} is too old for its data`,
-    proof: [
-      `${host.source} starts etcd ${formatMinor(version)}`,
-      `the ${newer[0]} in ${dataDirOf(host)} is ${newer[1]}`,
-    ],
+    summary: `etcd ${formatMinor(version)} is too old for its ${joined ? 'cluster' : 'data'}`,
+    proof: [`${host.source} starts etcd ${formatMinor(version)}`, `${newer[0]} is ${newer[1]}`],
     steps: [
       step(
         `Go back to the ${host.kind === 'systemd' ? 'program' : 'image'} of etcd ${needed}. For a downgrade, follow docs/recovery/failed-upgrade.md.`,
       ),
+      ...(joined ? [step('Check again before you start etcd', doctorCommand(facts))] : []),
     ],
     avoid: 'Do not delete the data: the old version cannot join a newer cluster either.',
     // etcd 3.4 does not read these marks. The full check shows whether it can start.
-    isWarning: known !== undefined && !isSupportedVersion(known),
+    isWarning: !joined && known !== undefined && !isSupportedVersion(known),
   };
 };
 
