@@ -119,6 +119,23 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
 for (const [title, files, expected] of FOUND)
   test(`finds ${title}`, (t) => assert.deepEqual(summaryOf(hostIn(t, files)), expected));
 
+test('follows a credential of a unit to its file', (t) => {
+  const { settings } = hostIn(t, {
+    [UNIT]:
+      '[Service]\nLoadCredential=key:/pki/a.key\nEnvironment=ETCD_KEY_FILE=%d/key\nExecStart=/usr/bin/etcd\n',
+  });
+  assert.equal(settingText(settings, 'key-file'), '/pki/a.key');
+});
+
+test('does not take the user of a unit for that of a command with +', (t) => {
+  const uidWith = (prefix: string): number | undefined =>
+    hostIn(t, {
+      [UNIT]: `[Service]\nUser=etcd\nExecStart=${prefix}/usr/bin/etcd\n`,
+      'etc/passwd': 'etcd:x:998:998::/:/bin/false\n',
+    }).account?.uid;
+  assert.deepEqual([uidWith(''), uidWith('+')], [998, undefined]);
+});
+
 test('rejects a manifest that mounts an unknown volume', (t) => {
   const { manifestFault } = hostIn(t, { [MANIFEST]: POD.replace(/etcd-data\n$/, 'etcd-dat\n') });
   const reason = 'the mount at /var/lib/etcd names a volume that the pod lacks';

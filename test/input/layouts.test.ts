@@ -16,7 +16,7 @@ import { recover } from '../../src/ops/recover.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
-import { tarOf } from '../support/archives.ts';
+import { tarOf, zipOf } from '../support/archives.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
 import { encrypted, type Files, IDENTITY, LAYOUTS, verifyAll, writeFiles } from '../support/layouts.ts';
 import { S3Stub } from '../support/s3-stub.ts';
@@ -292,6 +292,11 @@ test('does not pass over an encrypted backup in an archive, or a missing SHA-256
   });
   await assert.rejects(snapshotStatus(join(folder, 'two.tar'), plainContext()), { code: 'kind.several' });
   assert.equal((await verifyAll([join(folder, 'cut.tar')])).outcome, 'damage');
+});
+
+test('requires the SHA-256 of the backup in a renamed zip of RKE1', async (t) => {
+  const zip = zipOf({ '/backup/manual': BACKUP.subarray(0, -TRAILER_SIZE) });
+  assert.equal((await verifyAll([writeFiles(scratch(t), { 'manual.zip': zip })])).outcome, 'damage');
 });
 
 test('does not pass over an empty backup beside a packed one in an archive', async (t) => {

@@ -205,6 +205,33 @@ test('names a program that is too old for the cluster before it replaces a membe
   );
 });
 
+test('replaces a member that was restored alone, and removes its discovery', async (t) => {
+  const host = findHost({ root: hostTree(t, unit('ETCD_NAME=a\nETCD_DISCOVERY_SRV=example.com')) });
+  const { causes } = await diagnoseCluster(t, (peer) => peer, {
+    host,
+    hasLeader: false,
+    isRunning: false,
+    own: {},
+    data: { wal: 'unused', isBootstrapped: false, revision: 4, memberId: 1n, clusterId: 7n },
+  });
+  assert.match(causes[0]!.summary, /restored alone/);
+  assert.match(JSON.stringify(causes[0]!.steps), /ETCD_DISCOVERY_SRV= .*member remove 1/);
+});
+
+test('warns of an advertised URL that serves only HTTP', async (t) => {
+  const flags = ['listen-client-urls', 'listen-client-http-urls'].map(
+    (flag, at) => `--${flag}=http://127.0.0.1:${at + 1}`,
+  );
+  const isWarnedOf = async (port: number): Promise<boolean> => {
+    const host = findHost({
+      root: hostTree(t, pod(...flags, `--advertise-client-urls=http://127.0.0.1:${port}`)),
+    });
+    const { warnings } = await diagnoseCluster(t, (peer) => peer, { host, hasLeader: true });
+    return warnings.some(({ id }) => id === 'client-url');
+  };
+  assert.deepEqual([await isWarnedOf(1), await isWarnedOf(2)], [false, true]);
+});
+
 test('names the certificates of peers that answer, and not the network', async (t) => {
   const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, distrust: 'CERT_HAS_EXPIRED' }), {
     hasLeader: false,

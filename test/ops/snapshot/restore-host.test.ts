@@ -48,6 +48,7 @@ for (const kind of ['k3s', 'rke2']) {
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
         const parts = {
           ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db`,
+          ', edit': 'remove the setting server',
           ', flag': `--token="$${variable}"`,
           ', prompt': `read -rs ${variable}`,
         };
@@ -71,6 +72,11 @@ for (const kind of ['k3s', 'rke2']) {
       'the right token in a variable',
       { token: 'hunter3', environment: { [variable]: PASSWORD } },
       'restore.handover with reset, flag',
+    ],
+    [
+      'a server that has joined another',
+      { files: { ...unit(), [config]: `token: ${PASSWORD}\nserver: https://a:6443` } },
+      'restore.handover with reset, edit',
     ],
     ['a new host without a token', { files: unit() }, 'restore.token'],
     ['the token in a flag', { files: unit(`-t ${PASSWORD}`) }, 'restore.handover with reset, flag, prompt'],

@@ -139,7 +139,7 @@ export const checkVersion: HostCheck = (facts) => {
       ),
       ...(joined ? [step('Check again before you start etcd', doctorCommand(facts))] : []),
     ],
-    avoid: 'Do not delete the data: the old version cannot join a newer cluster either.',
+    avoid: `Do not ${joined ? 'add the member again yet' : 'delete the data'}: the old version cannot join a newer cluster.`,
     // etcd 3.4 does not read these marks. The full check shows whether it can start.
     isWarning: !joined && known !== undefined && !isSupportedVersion(known),
   };
